@@ -6,7 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// AuthFailures returns the counts of the callers that the port has turned away.
+// AuthFailures returns the port's counters of authentication and permission failures.
 func (s *Server) AuthFailures() *gateway.AuthFailures { return &s.authFailures }
 
 // countAuthFailure counts the error of a command, if the connection's token is its cause.

@@ -54,7 +54,7 @@ func (b *batch) reset() {
 	b.local.Reset()
 }
 
-// add ends a command, after its steps or its local reply have been added.
+// add appends a command to the batch. The caller has already added its steps or its local reply.
 func (b *batch) add(f redis.Format, counted *stats.Command) {
 	b.commands = append(b.commands, planned{len(b.steps), len(b.local.Bytes()), f, counted})
 }
@@ -108,7 +108,7 @@ func (s span) count() int { return s.to - s.from }
 
 func (b *batch) all() span { return span{b, 0, len(b.commands)} }
 
-// stepRange returns the index of the span's first step, and that after its last.
+// stepRange returns the range [first, end) of the span's steps in batch.steps.
 func (s span) stepRange() (first, end int) {
 	first, _ = s.startOf(s.from)
 	end, _ = s.startOf(s.to)
@@ -121,8 +121,8 @@ func (s span) hasWrite() bool {
 	return slices.ContainsFunc(s.steps[first:end], func(s step) bool { return !s.operation.Read })
 }
 
-// pack returns the span's steps and their operations. writes is true if one of them is a write, and
-// returnsValues if one may have a large reply.
+// pack returns the span's encoded steps and their operations. writes reports whether any step is a
+// write, and returnsValues whether any step may have a large reply.
 func (s span) pack() (steps [][]byte, parts []*operation.Description, writes, returnsValues bool) {
 	first, end := s.stepRange()
 	steps, parts = make([][]byte, end-first), make([]*operation.Description, end-first)

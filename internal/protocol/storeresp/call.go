@@ -112,7 +112,9 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		stopDelivery = c.subscribed.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
-	var pendingHandover <-chan struct{} // of the handover that has refused the woken write, or nil
+	// pendingHandover is not nil if a handover has refused the woken write. It signals the end of that
+	// handover.
+	var pendingHandover <-chan struct{}
 	c.callOptions.OnSleep = c.gate.Withdraw
 	c.callOptions.OnWake = func() (refusal api.Code) {
 		woken = true

@@ -13,7 +13,8 @@ import (
 
 // PUBSUB and the reply to PUBLISH count the subscribers of this node alone.
 
-// Receivers returns the count for the last step, which is a PUBLISH.
+// Receivers returns how many subscriptions at this node have received the message of the last step,
+// which is a PUBLISH.
 func (f *formatter) Receivers() int {
 	c, step := f.conn, f.batch.step(f.step-1)
 	return c.server.hub.Receivers(c.call.Result.Op, dispatch.StepOf(step).Names(step)[0])
@@ -33,8 +34,9 @@ func pubsubCommand() *redis.Command {
 		forReaders("numsub", -2, pubsubNumSub), forReaders("numpat", 2, pubsubNumPat))
 }
 
-// topicNames returns the patterns or the channels that have subscribers and lie within the token's
-// prefix, sorted. It claims the memory for them, and for a reply that lists them.
+// topicNames returns the sorted names of the channels that have subscribers and lie within the
+// token's prefix. If patterns is true, it returns such patterns instead. It claims the memory for
+// the names, and for a reply that lists them.
 func (p *plan) topicNames(patterns bool) (names []string) {
 	c, bytes := p.conn, 0
 	each := func(visit func(name string)) {
@@ -54,8 +56,8 @@ func (p *plan) topicNames(patterns bool) (names []string) {
 	return slices.Compact(names)
 }
 
-// maxListSteps bounds the bytes of the channels that PUBSUB CHANNELS matches, times those of its
-// pattern from the first wildcard on.
+// maxListSteps bounds the work of PUBSUB CHANNELS: the total length of the channel names,
+// multiplied by the length of the pattern from its first wildcard on.
 const maxListSteps = 128 << 20
 
 func pubsubChannels(p *plan, a [][]byte) {

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
-// claims is what a connection holds of the node's budgets; see memory.go.
+// claims holds a connection's claims on the node's memory budgets; see memory.go.
 type claims struct {
 	server *Server
 	socket *socket
@@ -46,7 +46,8 @@ func (m *claims) claimCommand(size resp.Size) error {
 	if m.command.Try(commandCopies * int64(size.Held)) {
 		return nil
 	}
-	// Partial commands could fill the budget and block each other, so wait for all that is known.
+	// Wait for the whole known size of the command, and not only for the part that has arrived.
+	// Otherwise partial commands could fill the budget and block each other.
 	began := time.Now()
 	refusal := g.AwaitTurn(&m.command, commandCopies*int64(max(size.Held, size.Known)), m.server.Wait)
 	m.queued += time.Since(began)
@@ -58,7 +59,8 @@ func (m *claims) claimCommand(size resp.Size) error {
 	return nil
 }
 
-// keep sets the claim on Server.kept, or returns why it cannot.
+// keep sets the connection's claim on Server.kept to bytes, rounded down to a multiple of
+// freeKeptBytes. It may wait for the memory, and returns an error if it does not get it.
 func (m *claims) keep(bytes int64) error {
 	size := m.server.kept.Size()
 	switch claim := bytes / freeKeptBytes * freeKeptBytes; {

@@ -16,16 +16,17 @@ type client struct {
 	began        time.Time
 	socket       *socket
 	gate         *sentinel.Gate
-	onlySentinel bool // it came to the port of --sentinel
+	onlySentinel bool // it connected to the port of --sentinel
 
 	shown         atomic.Pointer[clientInfo]
-	received      atomic.Int64 // commands
+	received      atomic.Int64 // the number of commands received
 	working       atomic.Bool  // a command or transaction has begun, and has no reply yet
 	done          atomic.Bool  // it has written its last reply
 	askedSentinel atomic.Bool
 }
 
-// clientInfo is what CLIENT LIST shows of a connection. It is replaced, and never changed.
+// clientInfo holds the fields that CLIENT LIST shows for a connection. It is immutable: a change
+// replaces it with a copy.
 type clientInfo struct {
 	name, library, libraryVersion string
 	user                          string // the name of its token

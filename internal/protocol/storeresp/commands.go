@@ -7,11 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// A connection has the commands on data of package redis, and its own. Most of those have a plan
-// with a finished reply. The others are in runners.
+// A connection serves the data commands of package redis, and the commands that this file adds.
+// Most of the added commands are local: their plan has a finished reply. The others are in runners.
 
-// runners has the commands that run alone, after all before them. Each writes its reply, or returns
-// an error. If such a command has a plan too, that is used in a transaction.
+// runners maps each command that runs alone, after all earlier commands have been executed, to its
+// function. The function writes the reply, or returns an error. If such a command has a plan too, a
+// transaction uses the plan.
 var runners = map[*redis.Command]func(*conn, [][]byte) error{}
 
 var (
@@ -31,14 +32,14 @@ func alone(name string, arity int, f redis.Flags, run func(*conn, [][]byte) erro
 	return cmd
 }
 
-// The table is made here because some commands refer to it.
+// init builds the command table. An initializer cannot, because some commands refer to the table.
 func init() {
 	watching, unwatching := alone("watch", -2, 0, watch), local("unwatch", 1, replyOK)
 	watching.Keys, runners[unwatching] = redis.AllKeys, unwatch
 	selecting := local("select", 2, queueSelect)
 	runners[selecting] = selectDatabase
-	// redis-py sends CLIENT SETINFO to a sentinel too, and takes NOAUTH for a dead sentinel. A
-	// connection stores only two labels, each of at most maxLabelBytes.
+	// CLIENT SETINFO needs no login, because redis-py sends it to a sentinel too, and treats NOAUTH as
+	// a dead sentinel. A connection stores only two labels, each of at most maxLabelBytes.
 	labeling := local("client|setinfo", 4, clientSetInfo)
 	labeling.Flags = redis.Public
 	describing := local("command", -1, commandInfo)
@@ -78,7 +79,7 @@ func init() {
 			alone("client|kill", -3, redis.NotInMulti, clientKill)),
 		redis.Container("config", local("config|get", -3, configGet), local("config|set", -4, configSet),
 			adminRow("config|resetstat", 2, resetStats)),
-		redis.Container("function", local("function|flush", -2, replyOK)), // there are none
+		redis.Container("function", local("function|flush", -2, replyOK)), // no functions to flush
 		describing,
 		pubsubCommand(),
 		slowlogCommand(),

@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	// readStepTimeout is added for each step of a read, so that a huge MGET can finish on a slow
-	// machine. A read that its client resends does no harm.
+	// readStepTimeout is added to a read's timeout for each of its steps, so that a huge MGET can
+	// finish on a slow machine. If the client times out first and resends the read, that does no harm.
 	readStepTimeout = 50 * time.Microsecond
 
 	handshakeTimeout = 5 * time.Second
-	// loginTimeout is how long a connection may stay without a role.
+	// loginTimeout is how long a connection may stay open without a role, that is, without having
+	// logged in.
 	loginTimeout = 5 * time.Second
 	// quietTimeout is the silence after which a connection frees its large buffers.
 	quietTimeout = 100 * time.Millisecond
@@ -35,7 +36,7 @@ var (
 	errStuck   = errors.New("the client should connect to another node")
 )
 
-// conn is a client connection. Other goroutines may use only its client.
+// conn is a client connection. Other goroutines may use only its embedded client.
 type conn struct {
 	*client
 	server *Server
@@ -49,8 +50,8 @@ type conn struct {
 
 	pipeline    batch // the commands that have arrived, and have no reply yet
 	multi       transaction
-	command     *stats.Command          // the current one
-	plan        plan                    // of the current command
+	command     *stats.Command          // the current command's counters
+	plan        plan                    // the current command's plan
 	call        *gateway.Call           // the current call; its memory is reused
 	callOptions gateway.ProtocolOptions // the options of the current call
 	format      formatter               // reused
@@ -100,7 +101,8 @@ func (c *conn) serve() {
 	c.hangUp()
 }
 
-// open reports whether the handshake has succeeded. A client that may not stay gets an error.
+// open performs the handshake, and reports whether it succeeded. If the client is rejected, for
+// example by the connection limit, open buffers an error for it and sets c.closing.
 func (c *conn) open() bool {
 	c.socket.SetIdle(true)
 	refusal, err := c.stream.handshake(c.server)
@@ -141,8 +143,9 @@ func (c *conn) parse() bool {
 	return false
 }
 
-// readRestOfPipeline reads on before the client gets its replies, after a refusal or during a
-// handover. It returns false if nothing has arrived, and the replies are due.
+// readRestOfPipeline reads more input before the replies are sent, if a command has been refused or
+// a handover is under way. It returns false if nothing has arrived; the caller must then send the
+// replies.
 func (c *conn) readRestOfPipeline() bool {
 	if c.refusal != nil && (c.readRefused() || c.closing) {
 		return true
@@ -170,8 +173,8 @@ func (c *conn) reply() error {
 	return err
 }
 
-// wait returns when input has arrived, or the client's time is over. It returns false if the
-// connection has ended.
+// wait blocks until input arrives or a read deadline passes, and handles the timeout. It returns
+// false if the connection has ended.
 func (c *conn) wait() bool {
 	c.working.Store(c.multi.open || c.in.Incomplete())
 	err := c.readInput()
@@ -271,13 +274,15 @@ func (c *conn) onLoginTimeout() {
 	switch {
 	case c.login.principal.Role != 0: // its token is in the file again
 		return
-	case c.server.pauses.recent(): // the node has used up the client's time
+	case c.server.pauses.recent(): // the process was paused during the client's time to log in
 		c.socket.loginBy = time.Now().Add(loginTimeout)
-	case len(c.subscribed.events) > 0 && !c.in.Incomplete(): // clients never close such a connection
+	// A subscriber of sentinel events stays connected. Clients never close such a connection.
+	case len(c.subscribed.events) > 0 && !c.in.Incomplete():
 		c.socket.loginBy = time.Now().Add(loginTimeout)
 		c.shrink()
 		c.shrunk = true
-	case c.askedSentinel.Load(): // a pool would take an error for a reply
+	// Close without an error, which a connection pool would take for a reply.
+	case c.askedSentinel.Load():
 		c.closing = true
 	default:
 		c.endWith("NOAUTH The connection has shown no valid token for 5 s, and is closed.")

@@ -6,17 +6,18 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// maxCursors is how many cursors a node remembers at least. It keeps twice as many at most.
+// maxCursors is the size of each of the two maps of cursors, so a node caches at least that many
+// recent cursors, and at most twice as many.
 const maxCursors = 4096
 
-// cursors has the names that recent cursors of SCAN stand for. The store can find any other by a
-// search, so they only save time.
+// cursors caches the names that recent SCAN cursors stand for. It only saves time: the store can
+// find the name of any other cursor by a search.
 type cursors struct {
 	mu            sync.Mutex
 	recent, older map[uint64]string
 }
 
-// of returns the cursor of a name, and remembers it. The cursor of "" is 0.
+// of returns the cursor of a name, and caches the pair. The cursor of "" is 0.
 func (c *cursors) of(name string) uint64 {
 	if name == "" {
 		return 0
@@ -31,7 +32,7 @@ func (c *cursors) of(name string) uint64 {
 	return cursor
 }
 
-// name returns the name of a cursor, or "" if it is not remembered.
+// name returns the name of a cursor, or "" if the cursor is not in the cache.
 func (c *cursors) name(cursor uint64) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -18,8 +18,9 @@ import (
 // database returns the selected database, with the changes that a transaction has queued.
 func (c *conn) database() int { return c.labels().database }
 
-// selectDatabase runs SELECT outside a transaction. In a refused pipeline it is refused too, so
-// that a client which resends the pipeline finds the connection in the same database.
+// selectDatabase runs SELECT outside a transaction. While the rest of a pipeline is being refused,
+// it refuses a change of database too, so that a client which resends the pipeline finds the
+// connection in the same database.
 func selectDatabase(c *conn, a [][]byte) error {
 	database, err := c.checkDatabase(a[1])
 	if err != nil {
@@ -45,7 +46,8 @@ func queueSelect(p *plan, a [][]byte) {
 	}
 }
 
-// checkDatabase returns the argument of SELECT as a database, or why it is none.
+// checkDatabase parses the argument of SELECT. It returns an error if that is not the number of a
+// database that the cluster has.
 func (c *conn) checkDatabase(argument []byte) (int, error) {
 	database, err := redis.ParseDatabase(argument)
 	if database > 0 && c.lacksDatabases() {
@@ -62,7 +64,7 @@ var anyCommand = operation.Description{
 	Read: true, Role: operation.Anyone, MinVersion: api.RedisSince,
 }
 
-// requireDatabases returns an error unless the cluster version has databases other than 0.
+// requireDatabases returns an error unless the cluster version supports databases other than 0.
 func (c *conn) requireDatabases() *gateway.Error {
 	if c.hasDatabases {
 		return nil
@@ -82,15 +84,16 @@ func (c *conn) requireDatabases() *gateway.Error {
 }
 
 // lacksDatabases reports whether the cluster is known to have only database 0. A node that cannot
-// tell accepts SELECT and refuses the commands on data, because some clients ignore a failed SELECT
-// and would go on in database 0.
+// determine the cluster version accepts SELECT and refuses the data commands instead, because some
+// clients ignore a failed SELECT and would continue in database 0.
 func (c *conn) lacksDatabases() bool {
 	e := c.requireDatabases()
 	return e != nil && e.Code == api.CodeNeedsUpgrade
 }
 
-// keyspaceLines counts the names of each database in this node's state. It returns nothing if the
-// node cannot read its state, or if the caller may not read all names.
+// keyspaceLines returns INFO's lines with the key counts of each non-empty database, from this
+// node's local state. It returns nil if the node cannot read its state, or if the client's token
+// may not read all keys.
 func keyspaceLines(c *conn, s *api.Status) (lines []any) {
 	if c.login.principal.Prefix != "" || s.ClusterVersion < api.RedisSince {
 		return nil

@@ -1,6 +1,6 @@
-// Package storeresp serves the store over the Redis protocol. It has what belongs to a
-// connection: parsing, pipelines, MULTI, AUTH and blocking. Package redis turns the commands on
-// data into operations, and their replies into RESP. The gateway does the rest, as for HTTP.
+// Package storeresp serves the store over the Redis protocol. It handles everything that belongs to
+// a connection: parsing, pipelines, MULTI, AUTH and blocking. Package redis turns the data commands
+// into operations, and their replies into RESP. The gateway does the rest, as for HTTP.
 //
 // # The flow
 //
@@ -11,16 +11,27 @@
 // and otherwise a linearizable read. It sends the replies, and waits for more (conn.go: serve). So
 // a pipeline takes effect in order, costs one round, and is refused as a whole or not at all.
 //
-// MULTI collects its plans in a second batch. EXEC, WATCH, ONCE, blocking commands and those that
-// change the connection first execute what is before them, and then run alone.
+// MULTI collects its plans in a second batch. EXEC, WATCH, ONCE, blocking commands and commands
+// that change the connection first execute the commands before them, and then run alone.
+//
+// # Terms
+//
+// A local reply is a reply that the node produces by itself, without a step. A command group is the
+// part of a batch that goes to the gateway as one call. A view is a frozen copy of the state, from
+// which a read with a large reply or a script is answered (dispatch.View).
+//
+// A refusal is an error which means that a command was not applied. A pop is a command that removes
+// items, so that only its reply has them. If that reply reaches no client, the node puts the items
+// back with a write that is called a return. A handover is a planned change of the master, during
+// which writes are held back; see package sentinel.
 //
 // # When a command is sent again
 //
 // Nearly every command reaches the node once. It is sent again only if it has had no effect, and
 // each cause is handled in one place:
 //
-//   - Splitting. A group of commands has stopped early, or cannot run as a whole. flushPipeline
-//     makes new groups of the commands without a reply.
+//   - Splitting. A command group has stopped early, or cannot run as a whole. flushPipeline makes
+//     new groups of the commands without a reply.
 //   - Retrying. The cluster has an outage. retryThroughOutage repeats the same call after a
 //     backoff, but only for pops, or with --resp-wait. A blocking command is also retried while the
 //     node is overloaded (executeBlocking), and after a change of the master (doBlocking).
@@ -30,12 +41,12 @@
 // # Honest outcomes
 //
 // Clients retry TRYAGAIN, CLUSTERDOWN and LOADING by themselves, and some resend a whole pipeline
-// if its first reply is one of them. So these errors mean that nothing was applied, and all that
-// has arrived behind a refused command is refused too. A write whose outcome is unknown gets
-// UNKNOWN, before the clients' own timeouts. A connection that has been refused for a second, or
-// was blocked at a node that is cut off, is ended, so that its client connects again. Pops,
-// blocking commands, a planned stop and --resp-wait close the connection in place of such an error:
-// outage.go has the table.
+// if its first reply is one of them. So these errors mean that nothing was applied, and all
+// commands that have arrived behind a refused command are refused too. A write whose outcome is
+// unknown gets UNKNOWN, before the clients' own timeouts. A connection whose commands have been
+// refused for a second, or that was blocked at a node that is cut off, is closed, so that its
+// client reconnects. For pops and blocking commands, during a planned stop, and with --resp-wait,
+// the node closes the connection instead of sending such an error: outage.go has the table.
 //
 // # How to read it
 //
@@ -56,8 +67,8 @@
 //	stats, slowlog             counting commands and refusals; the command SLOWLOG
 //	errors, cursors            the gateway's errors; the names that SCAN's cursors stand for
 //
-// Two packages below this one know no connection. Package sentinel chooses the master, and carries
-// out its handover. Package stats has the counters, the slow log and the reply to INFO.
+// Two subpackages work without access to connections. Package sentinel chooses the master, and
+// carries out its handover. Package stats has the counters, the slow log and the reply to INFO.
 //
 // # Where to look
 //

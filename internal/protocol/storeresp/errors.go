@@ -39,7 +39,8 @@ func (s *Server) valueTooLarge(limit uint64) error {
 		"is %d); raise it with: drystone settings set max-value-bytes N", limit)
 }
 
-// prefixes has the first word of each error of the gateway. Any other is ERR.
+// prefixes maps the gateway's error codes to the first word of the Redis error. Other codes get
+// ERR.
 var prefixes = map[api.Code]string{
 	api.CodeNoLeader:      "CLUSTERDOWN",
 	api.CodeQuarantined:   "CLUSTERDOWN",
@@ -62,7 +63,8 @@ func prefixOf(e *gateway.Error) string {
 	return cmp.Or(prefixes[e.Code], "ERR")
 }
 
-// stopsPipeline reports whether the commands behind one that has failed with e must be refused.
+// stopsPipeline reports whether the rest of a pipeline must be refused after a command has failed
+// with e.
 func stopsPipeline(e *gateway.Error) bool {
 	switch prefixOf(e) {
 	case "CLUSTERDOWN", "LOADING", "TRYAGAIN", "UNKNOWN":
@@ -74,15 +76,17 @@ func stopsPipeline(e *gateway.Error) bool {
 const adviceInPipeline = "It may take effect, but a popped item is put back. Read the data to " +
 	"find out, or use ONCE for a write that is safe to resend."
 
-// unknownInPipeline returns UNKNOWN without a request ID. The ID of a pipeline's request says
-// nothing of one command, because the request may end before it.
+// unknownInPipeline returns an UNKNOWN error without a request ID. The outcome of a pipeline's
+// request does not show whether a given command was applied, because the request may stop before
+// that command.
 func unknownInPipeline(detail string) *gateway.Error {
 	return gateway.NewError(api.CodeOutcomeUnknown, detail).Advise(adviceInPipeline)
 }
 
 var inRedisTerms = strings.NewReplacer("Idempotency-Key", "ONCE key")
 
-// formatError returns an error as the client gets it.
+// formatError returns the text of an error reply. For a gateway error, it adds the Redis prefix and
+// advice on the outcome.
 func formatError(err error) string {
 	e, ok := err.(*gateway.Error)
 	if !ok {

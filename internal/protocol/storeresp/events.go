@@ -13,13 +13,14 @@ import (
 // Sentinel's events come from the node's own view, and not from the log or the hub. So they need no
 // token and no majority.
 
-// Limits on subscriptions.events, which draws on no budget.
+// Limits on subscriptions.events, whose memory is not charged to any budget.
 const maxEventTopics, maxEventTopicBytes = 64, 64
 
 var errManyEvents = redis.ReplyError(fmt.Sprintf("ERR a connection may have %d subscriptions to "+
 	"Sentinel's events, of at most %d bytes each; none was added", maxEventTopics, maxEventTopicBytes))
 
-// isEvent reports whether a topic gets nothing but events on this connection.
+// isEvent reports whether a subscription to t receives only sentinel events on this connection, and
+// no published messages.
 func (s *subscriptions) isEvent(t pubsub.Topic) bool {
 	switch {
 	case s.client.onlySentinel, s.eventIndex(t) >= 0:
@@ -30,7 +31,8 @@ func (s *subscriptions) isEvent(t pubsub.Topic) bool {
 	return slices.Contains(redis.SentinelChannels, t.Name)
 }
 
-// eventIndex returns the position of a topic in s.events, or -1. A token's prefix does not count.
+// eventIndex returns the position of a topic in s.events, or -1. It ignores t.Prefix, which depends
+// on the token.
 func (s *subscriptions) eventIndex(t pubsub.Topic) int {
 	return slices.Index(s.events, pubsub.Topic{Name: t.Name, IsPattern: t.IsPattern})
 }
@@ -44,7 +46,8 @@ func (s *subscriptions) addEvent(t pubsub.Topic) bool {
 	return isNew
 }
 
-// checkEvents returns an error if the events among the topics would exceed the limits.
+// checkEvents returns an error if subscribing to the event topics among topics would exceed
+// maxEventTopics or maxEventTopicBytes.
 func (s *subscriptions) checkEvents(topics []pubsub.Topic) error {
 	trial := subscriptions{events: slices.Clip(s.events)}
 	for _, t := range topics {

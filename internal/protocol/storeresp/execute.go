@@ -25,7 +25,7 @@ type commandGroup struct {
 	wait    time.Duration // how long the command may block
 }
 
-// groupResult reports which commands of a group conn.execute has answered.
+// groupResult reports which commands of a commandGroup conn.execute has answered.
 type groupResult struct {
 	answered  int  // the number of leading commands whose replies were written
 	undone    bool // a MULTI had no effect: a watched key changed, or a limit was reached
@@ -44,7 +44,7 @@ var (
 )
 
 // flushPipeline executes the commands that have arrived, and writes their replies. It divides the
-// commands into groups; usually they all fit into one group.
+// commands into command groups, each of which is one call. Usually they all fit into one group.
 func (c *conn) flushPipeline() {
 	rest := c.pipeline.all()
 	if rest.to == 0 {
@@ -72,8 +72,8 @@ func (c *conn) flushPipeline() {
 	c.pipeline.reset()
 }
 
-// maySucceedIfSplit reports whether some commands of a refused group may succeed if they are sent
-// alone. For example, a pop succeeds while the memory is full.
+// maySucceedIfSplit reports whether some commands of a command group that was refused with e may
+// succeed if they are sent alone. For example, a pop succeeds while the memory is full.
 func maySucceedIfSplit(e *gateway.Error) bool {
 	return e.Outcome == gateway.NotApplied &&
 		(e.Code == api.CodeNoSpace || e.Code == api.CodeNeedsUpgrade)
@@ -167,8 +167,8 @@ func (c *conn) runWithFollowUp(p *plan) error {
 	return c.runWithFollowUp(p)
 }
 
-// execute sends a group to the gateway as one call. Unless the call fails, execute writes the
-// replies to the commands that were executed.
+// execute sends a command group to the gateway as one call. Unless the call fails, execute writes
+// the replies to the commands that were executed.
 func (c *conn) execute(group *commandGroup) (groupResult, *gateway.Error) {
 	first, end := group.stepRange()
 	f := &c.format
@@ -219,7 +219,8 @@ func (c *conn) checkSendable(group *commandGroup, p policy) *gateway.Error {
 	return nil
 }
 
-// writeReplies converts the result of a successful call into the replies to a group's commands.
+// writeReplies converts the result of a successful call into the replies to the commands of a
+// command group.
 func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
 	groupResult, *gateway.Error,
 ) {
@@ -259,8 +260,8 @@ func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
 // timeoutReply is the reply to a blocking command that has found no item.
 var timeoutReply = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
 
-// newCall returns the call for a group. A single step is sent as it is, and several steps are
-// wrapped in one dispatch.Exec.
+// newCall returns the call for a command group. A single step is sent as it is, and several steps
+// are wrapped in one dispatch.Exec.
 func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call {
 	if c.call == nil {
 		c.call = new(gateway.Call)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// A subscriber's messages wait in the hub, which has one copy for all. Its connection buffers
-	// about feedBufferBytes, and the kernel feedUnsentBytes besides what is in flight.
+	// A subscriber's messages wait in the hub, which has one copy for all subscribers. The
+	// subscriber's connection buffers about feedBufferBytes, and the kernel buffers feedUnsentBytes in
+	// addition to the bytes in flight.
 	feedBufferBytes, feedUnsentBytes = 8 << 10, 32 << 10
 	// busyReadTimeout is how long a connection looks for commands while messages are waiting.
 	busyReadTimeout = 100 * time.Microsecond
@@ -31,8 +32,8 @@ var (
 	errUnsubscribed = errors.New("it has unsubscribed")
 )
 
-// feed brings messages to a connection, whose own goroutine writes them between two replies. It
-// implements pubsub.Client.
+// feed passes published messages and sentinel events to a connection. The connection's own
+// goroutine writes them between two replies. feed implements pubsub.Client.
 type feed struct {
 	*pubsub.Subscriber // nil if the connection gets only events
 	leaveHub           func()
@@ -45,8 +46,8 @@ type feed struct {
 	reading bool // the connection waits for a command, and Wake must interrupt that
 }
 
-// joinHub makes the feed a subscriber of the hub, which counts as a blocked connection, and ends
-// with the call's token.
+// joinHub makes the feed a subscriber of the hub. The subscriber counts as a blocked connection,
+// and it ends if the call's token is revoked or restricted.
 func (s *subscriptions) joinHub(call *gateway.Call) *gateway.Error {
 	release, e := call.ReserveWait()
 	if e != nil {
@@ -79,7 +80,8 @@ func (f *feed) Wake() {
 	}
 }
 
-// Abort closes the socket. That waits for its writer, so it needs a goroutine.
+// Abort closes the socket. It does so on a new goroutine, because Close waits for a write in
+// progress, and Abort must not block.
 func (f *feed) Abort() { go f.socket.TCPConn.Close() }
 
 // setReading begins or ends a read that Wake may interrupt, and reports whether Wake was called.
@@ -97,15 +99,17 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 		if c.socket.SetReadDeadline(deadline); f.setReading(true) {
 			c.socket.SetReadDeadline(time.Now().Add(busyReadTimeout))
 		}
-		// An idle connection may be closed for a new one.
+		// The node may close a connection that is marked idle, to make space for a new connection.
 		c.socket.SetIdle(c.memory.uploadBy.IsZero() && (c.in.Incomplete() || f.Subscriber == nil))
 		n, err := c.stream.Read(p)
 		c.socket.SetIdle(false)
 		woken := f.setReading(false)
 		if woken {
-			c.socket.SetReadDeadline(past) // as Wake may have done behind the socket's back
+			// Wake may have set this deadline directly on socket.Conn, so update the cached socket.readBy.
+			c.socket.SetReadDeadline(past)
 		}
-		if n > 0 || c.socket.interrupted.Load() { // what was published before comes first
+		// Messages that were published before this input arrived must be delivered first.
+		if n > 0 || c.socket.interrupted.Load() {
 			c.server.hub.CatchUp()
 		}
 		if !c.subscribed.deliver() || c.out.Flush() != nil {
@@ -179,7 +183,7 @@ func (s *subscriptions) deliverWhileBlocked(leave func(cause error)) (stop func(
 // listenTo makes the hub the listener of a new state machine.
 func (s *Server) listenTo(m statemachine.Machine) {
 	if machine, ok := m.(*store.Store); ok {
-		s.hub.Skipped() // it may replace another one
+		s.hub.Skipped() // m may replace an earlier state machine, so messages may be missing
 		machine.Listen(s.hub)
 		machine.SetProfiler(&s.slow)
 	}

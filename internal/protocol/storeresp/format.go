@@ -21,24 +21,25 @@ type formatter struct {
 	conn     *conn
 	batch    *batch
 	logTime  uint64 // see api.ReadResult
-	calendar uint64 // likewise
+	calendar uint64 // see api.ReadResult
 
-	step, end int      // the next step, and the end of those of the current command
-	replies   [][]byte // from that step on, encoded; nil with a view
+	step, end int      // the index of the next step, and the end of the current command's steps
+	replies   [][]byte // the encoded replies from the next step on; nil if view is set
 	reply     execution.Reply
 	view      *dispatch.View
 
-	// Of the current command.
-	limit     redis.Limit // that a step has reached, or ""
+	// These fields describe the current command.
+	limit     redis.Limit // the first limit that a step has reached, or ""
 	limitStep int
 	viewTime  time.Duration
 
 	tracksPops bool    // the outbox needs the offsets of popped items
-	offsets    []int64 // those of the last reply, in the outbox
+	offsets    []int64 // the offsets of the last reply's elements; a part of outbox.offsets
 }
 
-// write writes the replies to the commands whose steps are among the first so many, and returns how
-// many those are.
+// write writes the replies to the leading commands of r, and returns how many commands it has
+// answered. steps is the number of steps that have a reply; write stops at the first command that
+// needs more.
 func (f *formatter) write(r *commandGroup, steps int) (done int) {
 	if r.atomic {
 		f.out.Array(r.to - r.from)
@@ -58,7 +59,8 @@ func (f *formatter) write(r *commandGroup, steps int) (done int) {
 	return done
 }
 
-// record counts a command whose reply has been written, if it was slow or has failed.
+// record runs after a command's reply has been written. It adds the command to the slow log if its
+// queries on the view were slow, and counts a failure if the reply has an error.
 func (f *formatter) record(r *commandGroup, command int) {
 	c, counted := f.conn, r.commands[command].stats
 	start, _ := r.startOf(command)
@@ -78,7 +80,8 @@ func (f *formatter) record(r *commandGroup, command int) {
 	f.limit, f.viewTime = "", 0
 }
 
-// inspectReply notes the last step's limit, and the error of its script.
+// inspectReply examines the reply to the last step. It records the limit that the step has reached,
+// if any, and the error of a script.
 func (f *formatter) inspectReply() {
 	c, limit := f.conn, redis.LimitOf(&f.reply)
 	if limit == "" && f.batch.steps[f.step-1].operation.Scripted && len(f.reply.Values) > 0 {
@@ -94,7 +97,8 @@ func (f *formatter) inspectReply() {
 	}
 }
 
-// refused writes the one error of a transaction that has reached a limit, and reports if it has.
+// refused reports whether a transaction has failed at a limit. If so, it writes a single error as
+// the reply to the whole transaction.
 func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 	c, limit := f.conn, redis.LimitOf(&reply)
 	if limit == "" || !f.out.Failed(&reply) {
@@ -115,7 +119,7 @@ func (f *formatter) refused(r *commandGroup, reply execution.Reply) bool {
 	return true
 }
 
-// writeExecFailure answers a group whose Exec has failed as a whole.
+// writeExecFailure answers a command group whose Exec has failed as a whole.
 func (f *formatter) writeExecFailure(group *commandGroup, reply execution.Reply) (
 	groupResult, *gateway.Error,
 ) {
@@ -149,7 +153,7 @@ func (f *formatter) writeFrom(view *dispatch.View, r *commandGroup, timeout time
 	return f.write(r, end-first), nil
 }
 
-// Left returns how many steps of the current command have not been taken.
+// Left returns how many steps of the current command have a reply that Next has not returned yet.
 func (f *formatter) Left() int { return f.end - f.step }
 
 // Next returns the reply to the next step, and the number of its elements.
@@ -166,17 +170,17 @@ func (f *formatter) Next() (_ *execution.Reply, elements int) {
 }
 
 func (f *formatter) countElements() (elements int) {
-	began := time.Now() // only this pass is timed, because the second waits for the client
+	began := time.Now() // time only this pass; the second one, in Each, waits for the client
 	f.reply = f.query(func([]byte) bool { elements++; return true })
 	f.viewTime += time.Since(began)
 	f.inspectReply()
 	return elements
 }
 
-// viewTimeout bounds the time of one pass over a view without a result. A pattern can make it slow.
+// viewTimeout bounds the duration of one query on a view, which a pattern can make slow.
 const viewTimeout = time.Minute
 
-// query runs the last step on the view.
+// query runs the last step on the view, and passes the elements of its reply to each.
 func (f *formatter) query(each func([]byte) bool) execution.Reply {
 	calls, deadline := 0, time.Now().Add(viewTimeout)
 	return f.view.Query(f.batch.step(f.step-1), each, func() bool {
@@ -216,5 +220,5 @@ func (f *formatter) LogTime() uint64 { return f.logTime }
 // Calendar implements redis.Replies.
 func (f *formatter) Calendar() uint64 { return f.calendar }
 
-// CursorOf returns the cursor of a name, and has this node remember it.
+// CursorOf returns the SCAN cursor of a name, and adds it to this node's cache of cursors.
 func (f *formatter) CursorOf(name string) uint64 { return f.conn.server.cursors.of(name) }

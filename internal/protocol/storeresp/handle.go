@@ -61,8 +61,9 @@ func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, 
 
 func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
-	case c.multi.open && cmd.Name == "discard": // after a revocation too: AUTH must follow it
-	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a health check of a sentinel
+	// DISCARD is allowed even if the token was revoked, because AUTH cannot run inside MULTI.
+	case c.multi.open && cmd.Name == "discard":
+	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a client checks its sentinel's health
 	case c.login.principal.Role == 0 && cmd.Flags&redis.Public == 0:
 		return errNoAuth
 	case c.onlySentinel && !isOfSentinel(cmd):
@@ -75,8 +76,8 @@ func (c *conn) checkAllowed(cmd *redis.Command) error {
 	return nil
 }
 
-// reject answers a command that cannot even be queued. That aborts a transaction, and ends it if
-// the command was meant to.
+// reject answers a command that fails before it can be queued. That aborts an open transaction. If
+// the command was meant as EXEC, reject ends the transaction instead.
 func (c *conn) reject(arguments [][]byte, err error) {
 	c.command.Rejected.Add(1)
 	c.server.countAuthFailure(err)
@@ -97,8 +98,9 @@ func (c *conn) reject(arguments [][]byte, err error) {
 	}
 }
 
-// rejectDropped answers a command that was not read whole. If that is WATCH, it refuses the rest of
-// the pipeline.
+// rejectDropped answers a command that the reader has dropped without reading it whole. If the
+// command is WATCH, the rest of the pipeline is refused too, so that its transaction does not run
+// unguarded.
 func (c *conn) rejectDropped(d *resp.DroppedError) {
 	c.command = c.server.stats.Of(commands.Named(d.Head[0]))
 	c.recordIfLimit(d.Head, d.Cause)

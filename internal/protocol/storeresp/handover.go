@@ -9,14 +9,15 @@ import (
 
 // Package sentinel explains the handover at a planned change of the master.
 
-// PrepareTransfer is sentinel.Sentinel.PrepareTransfer.
+// PrepareTransfer calls sentinel.Sentinel.PrepareTransfer, and returns its result.
 func (s *Server) PrepareTransfer() bool { return s.sentinel.PrepareTransfer() }
 
 func (s *Server) hasWritesInFlight() bool {
 	return slices.ContainsFunc(s.connections(), func(c *client) bool { return c.gate.InFlight() })
 }
 
-// awaitHandover returns when a write may begin, or errHangUp if its client has left meanwhile.
+// awaitHandover blocks while a handover holds back writes. It returns nil when the write may begin,
+// or errHangUp if the client has left in the meantime.
 func (c *conn) awaitHandover() *gateway.Error {
 	for held := c.gate.Begin(c.out.send); held != nil; held = c.gate.Begin(c.out.send) {
 		<-held

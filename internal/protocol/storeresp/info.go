@@ -31,7 +31,7 @@ func info(p *plan, a [][]byte) {
 	p.local.Text(facts.Text(a[1:]))
 }
 
-// parameters are those of CONFIG GET that have the same value on every node.
+// parameters holds the CONFIG GET parameters that have the same value on every node.
 var parameters = map[string]string{
 	"appendonly": "yes", "appendfsync": "always", "maxmemory-policy": "noeviction",
 	"timeout": "0", "notify-keyspace-events": "",
@@ -39,8 +39,8 @@ var parameters = map[string]string{
 	"slowlog-max-len":         strconv.Itoa(stats.MaxSlowEntries),
 }
 
-// tunings are the parameters that only concern how Redis stores its data, with its defaults. CONFIG
-// SET takes them, to no effect.
+// tunings holds the parameters that only concern how Redis stores its data, with Redis's default
+// values. CONFIG SET accepts them, and ignores them.
 var tunings = func() map[string]string {
 	all := map[string]string{"save": "", "list-compress-depth": "0", "set-max-intset-entries": "512"}
 	all["stream-node-max-entries"], all["stream-node-max-bytes"] = "100", "4096"
@@ -78,7 +78,8 @@ func configGet(p *plan, a [][]byte) {
 	}
 }
 
-// maxPatterns bounds the patterns of CONFIG GET, and the names of COMMAND INFO, that are looked at.
+// maxPatterns bounds the arguments of two commands. CONFIG GET ignores further patterns, and
+// COMMAND INFO rejects further names.
 const maxPatterns = 256
 
 func configSet(p *plan, a [][]byte) {
@@ -139,5 +140,5 @@ func commandList(p *plan, _ [][]byte) {
 	}
 }
 
-// commandDocs has no documentation, which redis-cli asks for at its start.
+// commandDocs plans COMMAND DOCS, which redis-cli sends at its start. The reply is an empty map.
 func commandDocs(p *plan, _ [][]byte) { p.local.Map(0) }

@@ -9,18 +9,21 @@ import (
 )
 
 // The end of a connection's input does not prove that its client has left: `echo LPOP q | nc` only
-// half-closes, and reads the reply. It has left if its command has also blocked, or has waited for
-// longer than stalledClient, or if the master has just changed.
+// half-closes, and reads the reply. So the node assumes that the client has left only with a second
+// sign: the command has blocked, or has waited for longer than stalledClient, or the master has
+// just changed.
 
 // stalledClient is the wait after which a client may have timed out, and resent its command on
 // another connection.
 const stalledClient = time.Second
 
-// switchWindow is how long after a change of the master clients close their connections for it.
+// switchWindow is the time after a change of the master in which a closed connection is attributed
+// to that change.
 const switchWindow = 2 * time.Second
 
-// A client that is taken to have left for a new master may have only half-closed its connection, as
-// a bulk load does. So the last reply on such a connection is one of these errors.
+// A client that seems to have left for a new master may have only half-closed its connection, as a
+// bulk load does, and may still be reading. So the last reply on such a connection is one of these
+// errors.
 const (
 	errRestNotRun = redis.ReplyError("TRYAGAIN " + closedAtChange + "This command and all behind it " +
 		"were not run. Send them again on a new connection.")
@@ -32,31 +35,34 @@ const (
 
 var processStart = time.Now()
 
-// uptime is a monotonic time that fits an atomic.
+// uptime returns the monotonic time since the process started, in nanoseconds. Unlike a time.Time,
+// it fits into an atomic.Int64.
 func uptime() int64 { return int64(time.Since(processStart)) }
 
-// hasAbandoned reports whether the client has given up on a command that has waited so long here.
+// hasAbandoned reports whether the client has given up on the current command. waited is how long
+// the command has waited at this node, not counting its wait for memory.
 func (c *conn) hasAbandoned(waited time.Duration) bool {
 	mayHaveTimedOut := c.memory.queued+waited > stalledClient || c.server.pauses.recent()
 	return mayHaveTimedOut && c.socket.hasEnded() || c.hasLeftForNewMaster()
 }
 
 // hasLeftForNewMaster reports whether the client has closed its connection within switchWindow of a
-// change of the master. It then resends its commands there. A connection that was opened after the
-// change is not closed for it.
+// change of the master. Such a client resends its commands to the new master. The result is false
+// for a connection that was opened after the change.
 func (c *conn) hasLeftForNewMaster() bool {
 	changedAt := c.server.sentinel.ChangedAt()
 	return changedAt.After(c.began) && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()
 }
 
 // hasClosedAfterReply reports whether the connection was killed, or its input has ended after the
-// client has had a reply. A client that only half-closes does that before its first reply.
+// client has been sent a reply. The reply matters because a client that only half-closes does so
+// before its first reply.
 func (c *conn) hasClosedAfterReply() bool {
 	return c.socket.killed.Load() || c.out.outbox.written > 0 && c.socket.hasEnded()
 }
 
-// departure notices that a client leaves while its request waits. A quick request costs no system
-// call and no allocation.
+// departure detects that a client leaves while its request waits. It polls the socket only after
+// stalledClient, so a quick request costs no system call and no allocation.
 type departure struct {
 	left    context.Context
 	timer   *time.Timer
@@ -87,11 +93,11 @@ func (d *departure) stop() {
 	d.timer.Stop()
 }
 
-// pauses notices that the whole process has not run, as in a suspended virtual machine. Commands
-// have then waited in the kernel, before the node has read them.
+// pauses detects that the whole process has been paused, as in a suspended virtual machine.
+// Commands have then waited in the kernel before the node read them.
 type pauses struct{ lastTick, resumed atomic.Int64 }
 
-// tick must be called several times within stalledClient.
+// tick records that the process is running. It must be called several times per stalledClient.
 func (p *pauses) tick() {
 	now := uptime()
 	if last := p.lastTick.Load(); last != 0 && now-last > int64(stalledClient) {

@@ -13,20 +13,21 @@ import (
 type login struct {
 	server *Server
 	client *client
-	in     *resp.Reader // it is frugal while the client has no role
+	in     *resp.Reader // its Frugal is set while the client has no role
 
 	token     string
 	tokens    uint64 // the gateway's TokensVersion when token was looked up
 	principal gateway.Principal
 }
 
-// authenticate makes a token that of the connection. Without a known one, the caller has no role,
-// unless the node does not require tokens.
+// authenticate sets the connection's token, and looks up its permissions. If the token is unknown,
+// the client has no role, unless the node does not require tokens.
 func (l *login) authenticate(token string) {
 	l.tokens = l.server.Gateway.TokensVersion()
 	l.token = token
 	l.principal = l.server.Gateway.Authenticate(token)
-	if l.principal.Name == "" && len(token) > maxLabelBytes { // a node without tokens takes any
+	// Do not keep a long unknown token. A node without tokens accepts any token.
+	if l.principal.Name == "" && len(token) > maxLabelBytes {
 		l.token = ""
 	}
 	l.in.Frugal = l.principal.Role == 0
@@ -48,8 +49,8 @@ func (l *login) followTokens() {
 	}
 }
 
-// visibleConnections returns the connections that the caller may list and kill: all for an admin,
-// and otherwise those of its token.
+// visibleConnections returns the connections that this client may list and kill. An admin gets all
+// connections, and any other client gets the connections that use its token.
 func (l *login) visibleConnections() []*client {
 	return slices.DeleteFunc(l.server.connections(), func(other *client) bool {
 		return other.socket.killed.Load() || other.done.Load() ||

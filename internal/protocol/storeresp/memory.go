@@ -14,25 +14,27 @@ import (
 //
 //   - Its buffers are charged to the gateway.Conn, and freed when the client is quiet.
 //   - A large command and its reply draw on the byte budget, until the reply has been sent.
-//   - A transaction, the names of a blocked command, and the bytes behind that draw on Server.kept.
-//     The client decides for how long, so they must not use up the byte budget.
+//   - A transaction, the names that a blocked command waits for, and the input that arrives behind
+//     a blocked command draw on Server.kept. The client decides how long they are held, so they
+//     must not use up the byte budget.
 
 // Bounds of a command or a MULTI.
 const (
 	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
-	minContentBytes = 6 << 20             // of names and values, which fit however full the node is
+	minContentBytes = 6 << 20             // names and values up to this size fit on any node
 	maxWatchedBytes = 3 << 20             // with 32 bytes for each name
 )
 
 const (
-	// commandCopies is how often a command is in memory: as arguments, as a step, as a request, and in
-	// a batch of the log.
+	// commandCopies is the number of copies of a command in memory: as arguments, as a step, as a
+	// request, and in a batch of the log.
 	commandCopies = 4
 	// largeCommandBytes is the size from which a command waits for a garbage collection that is due.
 	largeCommandBytes = 1 << 20
 	// waitQueueBytes is about the memory of a name's wait queue.
 	waitQueueBytes = 256
-	// freeKeptBytes is how much a connection keeps without a claim, and the step by which that grows.
+	// freeKeptBytes is how much a connection may hold without a claim on Server.kept. The claim grows
+	// in multiples of it.
 	freeKeptBytes = 4 << 10
 
 	// uploadTimeout is how long a large command may take to arrive, while it holds memory.
@@ -43,7 +45,7 @@ var errClientLeft = notSent("the client closed the connection while the command 
 
 // holdBuffers charges the connection for its buffers. Call it before waiting for the client.
 func (c *conn) holdBuffers() {
-	pipeline := min(c.pipeline.capacity(), 4*resp.FreeBytes) // a larger one has a claim
+	pipeline := min(c.pipeline.capacity(), 4*resp.FreeBytes) // a larger pipeline has a claim
 	c.socket.HoldInput(c.in.Bytes() + cap(c.out.Bytes()) + pipeline)
 }
 
@@ -63,7 +65,8 @@ func (c *conn) admit(size resp.Size) error {
 		return errNoAuth
 	}
 	if size.Argument > resp.FreeBytes {
-		// No limit is higher. The command's plan checks the limit of each value that it stores.
+		// The limit for a value in a hash is the highest of the value limits. The command's plan later
+		// checks each value that it stores against its own limit.
 		if err := c.server.checkHashValue(size.Argument); err != nil {
 			return err
 		}
@@ -105,18 +108,21 @@ func (c *conn) afterCommand() {
 	c.memory.endUpload()
 }
 
-// keep claims memory for the transaction and so many bytes more, or returns why it cannot.
+// keep sets the claim on Server.kept to the memory of the transaction and its watched names, plus
+// more bytes. It returns an error if that memory is not available.
 func (c *conn) keep(more int) error {
 	return c.memory.keep(int64(c.multi.bytes() + c.multi.watchedBytes + more))
 }
 
-// blockedBytes returns the memory of a blocked command with so many arguments and bytes.
+// blockedBytes returns the memory of a blocked command, given the number of its arguments and their
+// total size, content.
 func blockedBytes(arguments, content int) int {
 	return arguments*waitQueueBytes + (commandCopies-1)*content
 }
 
-// checkContent returns an error if a command or a transaction has more bytes in its arguments than
-// the node has room for. room caches that for one request, and is 0 at first.
+// checkContent returns an error if the node lacks the memory for a command or a transaction whose
+// arguments have the given total size. room caches the size that the node can accept, for the
+// duration of one request. It must be 0 at the first call.
 func (s *Server) checkContent(bytes int, room *int) error {
 	const options = 2 * resp.FreeBytes
 	if bytes <= max(minContentBytes, *room)+options {

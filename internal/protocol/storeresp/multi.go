@@ -15,8 +15,8 @@ type transaction struct {
 	failure error          // if not nil, the reply to EXEC; no commands are kept
 	content int            // the bytes in the arguments of the commands
 	room    int            // see checkContent
-	labels  *clientInfo    // as queued commands have set them, or nil
-	granted []redis.Access // to the queued scripts
+	labels  *clientInfo    // the labels as queued commands have changed them, or nil
+	granted []redis.Access // the permissions that the queued scripts were given
 
 	watched      []redis.Watch
 	watchedBytes int
@@ -25,7 +25,8 @@ type transaction struct {
 const errQueueFailed = redis.ReplyError(
 	"EXECABORT Transaction discarded because of previous errors.")
 
-// keepQueued claims memory for the command that has just been queued, or returns why it cannot.
+// keepQueued claims memory for the command that has just been queued. It returns an error if the
+// transaction is too large, or the memory is not available.
 func (c *conn) keepQueued() error {
 	t := &c.multi
 	if t.content += c.plan.content; t.failure != nil {
@@ -77,7 +78,8 @@ func multi(c *conn, _ [][]byte) error {
 	if c.multi.open {
 		return redis.ReplyError("ERR MULTI calls can not be nested")
 	}
-	if c.multi.open = true; c.refusal != nil { // its EXEC may come after the pipeline has ended
+	// Fail the transaction now, because its EXEC may arrive after the refused pipeline has ended.
+	if c.multi.open = true; c.refusal != nil {
 		c.multi.failure = c.refusal
 	}
 	c.out.Status("OK")
@@ -135,8 +137,8 @@ func (c *conn) exec(key string) error {
 	return nil
 }
 
-// watch reads the op that the cluster has reached. EXEC carries it into the log with each name. A
-// WATCH that fails watches nothing.
+// watch runs WATCH. It reads the number of the cluster's latest op, and stores it with each watched
+// name. EXEC carries these pairs into the log. A WATCH that fails watches nothing.
 func watch(c *conn, a [][]byte) error {
 	t := &c.multi
 	if t.open {
@@ -165,7 +167,8 @@ func watch(c *conn, a [][]byte) error {
 			t.watchedBytes += bytes
 			f.Status("OK")
 		})
-		if err = c.plan.Err; err != nil { // as in Redis, a missing permission stops nothing else
+		// As in Redis, a missing permission does not refuse the rest of the pipeline.
+		if err = c.plan.Err; err != nil {
 			c.plan.discard()
 			return err
 		}
@@ -180,8 +183,8 @@ func watch(c *conn, a [][]byte) error {
 	return nil
 }
 
-// A client may send MULTI and EXEC without waiting for the reply to WATCH. They must not run
-// unguarded.
+// errUnguarded refuses the rest of a pipeline after a failed WATCH. A client may send MULTI and
+// EXEC without waiting for the reply to WATCH, and that transaction must not run unguarded.
 var errUnguarded = notSent("an earlier WATCH in its pipeline has failed.")
 
 func unwatch(c *conn, _ [][]byte) error {

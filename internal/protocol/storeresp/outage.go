@@ -12,8 +12,9 @@ import (
 )
 
 // This file decides how long a request waits in an outage, and whether it then gets an error or its
-// connection is closed. Clients resend a command after their own timeout, so a write needs UNKNOWN
-// before that. But an error ends the workers of Celery and RQ, which survive a closed connection.
+// connection is closed. Clients resend a command after their own timeout, so a write must get
+// UNKNOWN before that. But the workers of Celery and RQ exit on an error, while they survive a
+// closed connection.
 //
 //	request                  waits for     if it was not applied   if its outcome is unknown
 //	pops, with reads or not  10 s          close                   close
@@ -22,8 +23,9 @@ import (
 //	all, with --resp-wait    that long     close                   close
 //	but ONCE                 that long     as without the flag     UNKNOWN
 //
-// A node that stops closes the connection in place of any refusal (stop.go). Whenever a pop outside
-// MULTI and ONCE gets no reply, the node follows it, and puts its items back (returns.go).
+// A node that is stopping closes the connection instead of sending a refusal (stop.go). Whenever a
+// pop outside MULTI and ONCE gets no reply, the node waits for the pop's outcome, and puts the
+// popped items back (returns.go).
 
 const (
 	// requestTimeout is shorter than the timeouts after which clients resend a command, the shortest
@@ -32,16 +34,16 @@ const (
 	popTimeout     = 10 * time.Second
 	// electionWait is how long SENTINEL waits for a master. Some clients time out after a second.
 	electionWait = 900 * time.Millisecond
-	// retryBackoff is the pause after a refusal that comes before the timeout.
+	// retryBackoff is the delay before a refused request is retried, if it has time left.
 	retryBackoff = 100 * time.Millisecond
 
-	// cutOffMs is how long a node may be out of date before it ends its subscribers, as it ends
-	// blocked commands.
+	// cutOffMs is how long a node may be out of date before it counts as cut off; see isCutOff. Such a
+	// node ends its subscribers, just as it ends blocked commands.
 	cutOffMs    = 3000
 	cutOffEvery = 250 * time.Millisecond
 )
 
-// policy is what happens to a request in an outage.
+// policy describes how a request is handled in an outage.
 type policy struct {
 	timeout    time.Duration
 	waits      bool // the request is retried until its timeout, and then its connection is closed
@@ -50,10 +52,11 @@ type policy struct {
 	takesItems bool // the request gives items to the client, by a pop or a move
 }
 
-// errHangUp stands for no reply: writeError closes the connection.
+// errHangUp means that the client gets no reply: writeError closes the connection instead.
 var errHangUp = gateway.NewError(api.CodeDraining, "The connection is closed without a reply.")
 
-// errBehindUnknown refuses the rest of a pipeline.
+// errBehindUnknown refuses the commands of a pipeline that follow a command with an unknown
+// outcome.
 var errBehindUnknown = notSent("the outcome of an earlier command in its pipeline is unknown.")
 
 // defaultPolicy returns the policy of the current command, if that neither pops nor blocks.
@@ -94,7 +97,7 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	case c.socket.killed.Load():
 		return errHangUp
 	case e == errBehindUnknown && c.server.Wait == 0 && p.blocks:
-		// After a close, the client would resend the earlier command.
+		// Send an error, because after a close the client would resend the earlier command.
 		return unknownInPipeline("An earlier command in this pipeline has an unknown outcome.")
 	case e == errBehindUnknown && c.server.Wait == 0, !c.isOutage(e):
 	case p.waits, e.Outcome != gateway.Unknown && (p.blocks || e.Code == api.CodeDraining):
@@ -103,9 +106,9 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	return e
 }
 
-// isOutage reports whether an error is caused by an outage, a stop or a long request,
-// and not by a limit of a node that works. Requests pile up behind a long one and fill every pool,
-// so with --resp-wait any overload counts.
+// isOutage reports whether an error is caused by an outage, a stop or a long-running request, and
+// not by a limit of a healthy node. With --resp-wait any overload counts as an outage, because
+// requests pile up behind a long-running request and fill every pool.
 func (c *conn) isOutage(e *gateway.Error) bool {
 	switch e.Code {
 	case api.CodeOverload:
@@ -127,8 +130,10 @@ func (s *Server) isCutOff() bool {
 		status.Health == api.HealthQuarantined
 }
 
-// watchForOutages runs until done is closed. A node that is cut off gets no messages, and its
-// subscribers could not tell that from silence.
+// watchForOutages checks every cutOffEvery whether the node is cut off, until done is closed. If
+// so, it ends all subscribers: such a node receives no messages, and its subscribers could not
+// distinguish that from a quiet channel. The same loop drives the pause detection and the
+// statistics.
 func (s *Server) watchForOutages(done <-chan struct{}) {
 	for again := time.Tick(cutOffEvery); ; {
 		s.pauses.tick()
@@ -142,18 +147,20 @@ func (s *Server) watchForOutages(done <-chan struct{}) {
 		if s.hub.HasSubscribers() && s.isCutOff() {
 			s.hub.EndAll(errCutOff)
 		}
-		if s.Wait > 0 { // or each connection of a pool would wait that long in turn
+		if s.Wait > 0 { // otherwise a pool's connections would each wait s.Wait, one after another
 			s.failOver()
 		}
 	}
 }
 
-// failOver reports whether the node is cut off, and may have clients of Sentinel. It then closes
-// the idle connections from before the cut, as Sentinel does at a failover. A pool asks for the
-// master only when it has none left, and would wait for a refusal on each.
+// failOver reports whether the node is cut off and may have clients that found it through Sentinel.
+// If so, it closes the idle connections from before the cut, as Sentinel does at a failover. A
+// client's pool looks up the master again only when it has no connection left, so it would
+// otherwise wait for a refusal on each connection.
 //
-// Any node may have named this one. But a client with a fixed address expects a refusal, so without
-// --resp-wait, this node must have seen Sentinel in use.
+// Any node's sentinel may have named this node as the master. But a client with a fixed address
+// expects a refusal, and not a close. So without --resp-wait, failOver acts only if a client has
+// asked this node for the master.
 func (s *Server) failOver() bool {
 	if !s.sentinel.WasMaster() || s.Wait == 0 && !s.wasAsked.Load() || !s.isCutOff() {
 		return false
@@ -174,7 +181,9 @@ func (s *Server) failOver() bool {
 // client asks the next sentinel.
 func (c *conn) awaitMaster() {
 	s, outageAfter := c.server, cutOffMs*time.Millisecond
-	if s.Wait > 0 { // there is an answer, and clients give a sentinel little time
+	// With --resp-wait the sentinel can name the last master, and clients give a sentinel little time,
+	// so stop waiting earlier.
+	if s.Wait > 0 {
 		outageAfter = electionWait
 	}
 	for end := time.Now().Add(electionWait); time.Now().Before(end) && !c.socket.interrupted.Load(); {

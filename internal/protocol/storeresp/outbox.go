@@ -9,15 +9,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// outbox is the sink of a connection's replies. It tracks the popped items in them until their
-// first byte is written.
+// outbox is the sink of a connection's replies. It tracks each popped item in the replies until the
+// item's first byte has been written to the stream.
 type outbox struct {
 	stream  io.Writer
 	written int64
-	muted   bool // a reply was left out, so no other may follow
+	muted   bool // a reply was omitted, so Write discards all later replies
 
 	requests []poppingRequest
-	offsets  []int64 // in the stream, of each element that those have popped
+	offsets  []int64 // the position in the stream of each element that requests have popped
 }
 
 type poppingRequest struct {
@@ -34,12 +34,14 @@ func (o *outbox) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// track begins the replies to an applied call with pops. The formatter adds their offsets.
+// track records an applied call with pops, before its replies are written. The formatter then adds
+// the offsets of the popped elements.
 func (o *outbox) track(call *gateway.Call) {
 	o.requests = append(o.requests, poppingRequest{call.Encoded, call.Result.Reply, call.Result.Op})
 }
 
-// addOffsets adds so many elements at one offset, and returns their offsets to be made exact.
+// addOffsets appends offset to o.offsets once for each of the given number of elements. It returns
+// the new entries, so that the caller can set each to its element's exact offset.
 func (o *outbox) addOffsets(offset int64, elements int) []int64 {
 	for range elements {
 		o.offsets = append(o.offsets, offset)
@@ -47,7 +49,8 @@ func (o *outbox) addOffsets(offset int64, elements int) []int64 {
 	return o.offsets[len(o.offsets)-elements:]
 }
 
-// release forgets the items if all of them have been written. Call it between two requests.
+// release stops tracking the popped items once the first byte of each has been written. Call it
+// between two requests.
 func (o *outbox) release() {
 	const maxKept = 64
 	if n := len(o.offsets); n > 0 && o.offsets[n-1] >= o.written {
@@ -59,7 +62,8 @@ func (o *outbox) release() {
 	}
 }
 
-// takeUnwritten returns the items of which no byte was written, and forgets all items.
+// takeUnwritten returns the popped items of which no byte was written, and stops tracking all
+// items.
 func (o *outbox) takeUnwritten() (all []redis.Popped) {
 	written, _ := slices.BinarySearch(o.offsets, o.written)
 	for _, r := range o.requests {
@@ -75,8 +79,9 @@ func (o *outbox) takeUnwritten() (all []redis.Popped) {
 	return all
 }
 
-// omitReplies closes the connection after the replies so far. If those have popped items and the
-// client may have left, they are omitted too.
+// omitReplies sends the buffered replies, omits all later ones, and marks the connection for
+// closing. If the buffered replies contain popped items and the client may have left, they are
+// omitted too, and their items are queued to be put back.
 func (c *conn) omitReplies() {
 	o := &c.out
 	if o.outbox.muted {
@@ -86,7 +91,8 @@ func (c *conn) omitReplies() {
 		o.send()
 	}
 	switch {
-	case c.socket.killed.Load(), o.mayHaveBegunReply(): // an error would be read as part of that
+	// After a partial reply, the client would read an error as part of that reply.
+	case c.socket.killed.Load(), o.mayHaveBegunReply():
 		o.lastReply = ""
 	case o.lastReply == "" && c.hasLeftForNewMaster(), o.lastReply != "" && len(o.Bytes()) > 0:
 		o.lastReply = errRestUnknown

@@ -13,7 +13,7 @@ type output struct {
 	resp.Writer
 	outbox    outbox // the sink of Writer
 	stats     *stats.Counters
-	flushedAt int64 // outbox.written after the last Flush, and so between two replies
+	flushedAt int64 // outbox.written after the last Flush, which is a boundary between replies
 
 	// lastReply, unless it is "", takes the place of the replies that the outbox has left out.
 	lastReply redis.ReplyError
@@ -29,12 +29,14 @@ func (o *output) Flush() error {
 	return err
 }
 
-// mayHaveBegunReply reports whether the stream may end within a reply whose rest is buffered.
+// mayHaveBegunReply reports whether a reply may have been written to the stream in part, with its
+// rest still in the buffer.
 func (o *output) mayHaveBegunReply() bool {
 	return len(o.Bytes()) > 0 && o.outbox.written != o.flushedAt
 }
 
-// send writes the buffered replies between two requests.
+// send writes the buffered replies, and lets the outbox release the items that it tracks. Call it
+// between two requests.
 func (o *output) send() error {
 	defer o.outbox.release()
 	return o.Flush()
@@ -61,7 +63,8 @@ func (o *output) writeLocal(b *batch, command int) {
 	}
 }
 
-// countError counts the error that was last written, once, and reports whether there was one.
+// countError counts the last error reply in the statistics, and clears it so that it is counted
+// only once. It reports whether there was such an error.
 func (o *output) countError() bool {
 	text := o.LastError
 	if text != "" {
@@ -71,7 +74,7 @@ func (o *output) countError() bool {
 	return text != ""
 }
 
-// noteEncoded sets the last error if an encoded reply is one.
+// noteEncoded sets LastError if reply, which is already encoded as RESP, is an error.
 func (o *output) noteEncoded(reply []byte) {
 	const maxNoted = 256
 	if len(reply) > 0 && reply[0] == '-' {

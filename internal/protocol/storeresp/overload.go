@@ -11,8 +11,8 @@ import (
 // overloaded. Then its connection is closed.
 const maxOverloadWait = 30 * time.Second
 
-// executeBlocking executes a request of a blocking command, and retries it while the node is
-// overloaded. Its client has asked to wait, and an error would end many a worker.
+// executeBlocking executes the request of a blocking command, and retries it while the node is
+// overloaded. The client has asked to wait anyway, and many workers would exit on an error.
 func (c *conn) executeBlocking(r *commandGroup) *gateway.Error {
 	began, wait := time.Now(), r.wait
 	var overloadedSince time.Time
@@ -34,8 +34,8 @@ func (c *conn) executeBlocking(r *commandGroup) *gateway.Error {
 	}
 }
 
-// isTransientOverload reports whether a request was refused for the memory or the work of other
-// requests, in a healthy cluster.
+// isTransientOverload reports whether a healthy cluster refused a request because other requests
+// were using the memory or the capacity that it needs.
 func (c *conn) isTransientOverload(e *gateway.Error) bool {
 	return e.Code == api.CodeOverload && e.Outcome == gateway.NotApplied && !e.AtWaitLimit &&
 		!c.isOutage(e) && c.refusal == nil && !c.closing && !c.socket.interrupted.Load()

@@ -22,7 +22,8 @@ type plan struct {
 	arguments, content int // the number of the command's arguments, and their bytes
 }
 
-// newPlan returns the connection's plan, empty.
+// newPlan resets the connection's reusable plan for a new command in the batch into, and returns
+// it.
 func (c *conn) newPlan(into *batch, name string) *plan {
 	into.local.RESP3 = c.out.RESP3
 	p := &c.plan
@@ -33,7 +34,8 @@ func (c *conn) newPlan(into *batch, name string) *plan {
 }
 
 // makePlan plans a command. The caller must commit or discard the plan, also after an error. A
-// replyError is the command's reply; any other error means that it could not be queued.
+// redis.ReplyError is the command's reply; any other error means that the command could not be
+// queued.
 func (c *conn) makePlan(into *batch, cmd *redis.Command, arguments [][]byte) (*plan, error) {
 	p := c.newPlan(into, cmd.Name)
 	p.arguments = len(arguments) - 1
@@ -63,7 +65,7 @@ func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
 		o, argument = dispatch.Operations.Of(all.Flush), all.Flush
 	} else if q, is := argument.(redis.ScanType); is && p.conn.lacksDatabases() {
-		o, argument = dispatch.Operations.Of(q.Scan), q.Scan // the cluster lacks the type too
+		o, argument = dispatch.Operations.Of(q.Scan), q.Scan // such a cluster lacks ScanType too
 	}
 	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)
@@ -92,7 +94,8 @@ func (s *Server) checkValue(bytes int) error {
 	return nil
 }
 
-// CheckHashValue is like CheckValue, with the margin that a value in a hash has.
+// CheckHashValue is like CheckValue for a value in a hash, which may exceed the setting by a small
+// margin.
 func (p *plan) CheckHashValue(bytes int) error { return p.conn.server.checkHashValue(bytes) }
 
 func (s *Server) checkHashValue(bytes int) error {
@@ -105,7 +108,8 @@ func (s *Server) checkHashValue(bytes int) error {
 // UnixMs returns this node's time.
 func (*plan) UnixMs() int64 { return time.Now().UnixMilli() }
 
-// Seed is random, except in a transaction, whose retry with ONCE must be encoded alike.
+// Seed returns a random seed for a step. In a transaction the seed is deterministic, because a
+// retry of the transaction with ONCE must have the same encoding.
 func (p *plan) Seed() uint64 {
 	if p.conn.multi.open {
 		return uint64(len(p.batch.steps))
@@ -113,5 +117,6 @@ func (p *plan) Seed() uint64 {
 	return rand.Uint64()
 }
 
-// NameOfCursor returns the name of a cursor that this node remembers, or "".
+// NameOfCursor returns the name that a SCAN cursor stands for, or "" if the cursor is not in this
+// node's cache.
 func (p *plan) NameOfCursor(cursor uint64) string { return p.conn.server.cursors.name(cursor) }

@@ -10,10 +10,12 @@ import (
 const (
 	// pipelineGap is the silence after which a refused pipeline counts as complete.
 	pipelineGap = 10 * time.Millisecond
-	// maxRefusalDelay is how long a client that never pauses waits for the first refusal.
+	// maxRefusalDelay is how long the node holds back the first refusal while the client keeps sending
+	// commands without a gap.
 	maxRefusalDelay = 250 * time.Millisecond
-	// maxRefusedFor is how long a connection is refused before it is ended. A busy shared connection
-	// never pauses, and a pool stays at its node, until it has to connect again.
+	// maxRefusedFor is how long a connection's commands are refused before it is closed. Without the
+	// close, a busy shared connection would never have the gap that ends a refusal, and a client's
+	// pool would stay at this node, because it moves only when it has to reconnect.
 	maxRefusedFor = time.Second
 )
 
@@ -21,8 +23,8 @@ const (
 type refusals struct {
 	refusal      *gateway.Error // the reply to all commands until the input pauses; nil: there is none
 	refusedAt    time.Time      // when refusal was set
-	failingSince time.Time      // the first refusal since a request has succeeded; zero: there is none
-	stuck        bool           // the connection ends with the refused pipeline
+	failingSince time.Time      // the time of the first refusal since the last success, or zero
+	stuck        bool           // close the connection at the end of the refused pipeline
 }
 
 // writeError sends an error. If clients retry it, or its outcome is unknown, the commands that have
@@ -61,8 +63,8 @@ func (r *refusals) refuseRest(e *gateway.Error) {
 }
 
 // readRefused reads the rest of a refused pipeline, before the client gets the first refusal and
-// may begin to retry. It reports whether more has arrived. It may close the connection, because
-// each command that has been read has its reply.
+// may begin to retry. It reports whether more input has arrived. It may mark the connection for
+// closing, which is safe because every command that has been read has a reply.
 func (c *conn) readRefused() bool {
 	refusedFor := time.Since(c.refusedAt)
 	if refusedFor > maxRefusedFor && len(c.socket.ahead) == 0 {

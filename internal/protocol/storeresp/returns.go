@@ -14,10 +14,12 @@ import (
 )
 
 const (
-	// maxOwedBytes bounds the items that wait to be put back. Beyond it, pops wait too.
+	// maxOwedBytes bounds the total size of the items that wait to be put back. Beyond it, new pops
+	// must wait until the node has put back more.
 	maxOwedBytes = 64 << 20
-	// maxRefusedBytes is how much of the refused returns does not count against maxOwedBytes. Pops may
-	// be what frees the space for them, so they go on until the node's memory is at stake.
+	// maxRefusedBytes is how many bytes of items whose return was refused are exempt from
+	// maxOwedBytes. Further pops may free the space that these items need, so pops continue until the
+	// node's memory is at risk.
 	maxRefusedBytes = 64 << 20
 )
 
@@ -26,7 +28,7 @@ var errManyReturns = notSent("this node must first put back many items that reac
 // returns holds the popped items that have reached no client, until returnSender has put them back.
 type returns struct {
 	following         atomic.Int64 // requests with pops whose outcome is not known yet
-	items, bytes      atomic.Int64 // of the items that are not back yet
+	items, bytes      atomic.Int64 // the number and size of the items that are not back yet
 	refusedBytes      atomic.Int64 // the part of bytes whose return has been refused
 	returned, dropped atomic.Uint64
 
@@ -49,7 +51,8 @@ func itemsOf(pops []redis.Popped) (sum int64) {
 	return sum
 }
 
-// add queues pops, which are in the order of their execution.
+// add queues pops, so that their items are put back. The pops must be in the order of their
+// execution.
 func (r *returns) add(pops []redis.Popped) {
 	if len(pops) == 0 {
 		return
@@ -64,7 +67,7 @@ func (r *returns) add(pops []redis.Popped) {
 	}
 }
 
-// remove records that pops from take are back, or dropped.
+// remove records that the items of pops, which take has returned, have been put back or dropped.
 func (r *returns) remove(pops []redis.Popped) {
 	r.items.Add(-itemsOf(pops))
 	r.bytes.Add(-bytesOf(pops...))
@@ -75,7 +78,9 @@ func (r *returns) isFull() bool {
 	return r.bytes.Load()-min(r.refusedBytes.Load(), maxRefusedBytes) >= maxOwedBytes
 }
 
-// follow returns the gateway.ProtocolOptions.LateResult of a command with pops.
+// follow returns the gateway.ProtocolOptions.LateResult callback for a command with pops. The
+// callback receives the result of a request whose outcome was unknown, and queues its items if it
+// was applied.
 func (r *returns) follow(command []byte) func(api.Result) {
 	return func(result api.Result) {
 		if result.Outcome == api.Applied {
@@ -87,8 +92,9 @@ func (r *returns) follow(command []byte) func(api.Result) {
 
 func (r *returns) isIdle() bool { return r.following.Load() <= 0 && r.bytes.Load() == 0 }
 
-// take empties the queue. It returns its pops in parts that fit a request, with the latest first,
-// and among them those that an earlier take has returned and that are sent again.
+// take empties the queue, and returns its pops, split into parts that each fit into a request. It
+// merges them with again, which holds the pops of an earlier take that must be retried. The result
+// has the latest pop first.
 func (r *returns) take(again []redis.Popped, status *api.Status) []redis.Popped {
 	r.mu.Lock()
 	queue := r.queue
@@ -106,7 +112,8 @@ func (r *returns) take(again []redis.Popped, status *api.Status) []redis.Popped 
 	return pops
 }
 
-// Undelivered returns the numbers of popped items that reached no client, by what became of them.
+// Undelivered returns the numbers of popped items that reached no client, by outcome: "returned" or
+// "dropped".
 func (s *Server) Undelivered() map[string]uint64 {
 	r := &s.returns
 	return map[string]uint64{"returned": r.returned.Load(), "dropped": r.dropped.Load()}
@@ -115,7 +122,7 @@ func (s *Server) Undelivered() map[string]uint64 {
 // WaitingReturns returns the number of popped items that the node has yet to put back.
 func (s *Server) WaitingReturns() uint64 { return uint64(s.returns.items.Load()) }
 
-// sleep reports whether the time has passed before ctx has ended.
+// sleep waits for d, or until ctx ends. It returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -16,25 +16,28 @@ import (
 )
 
 const (
-	// gatherReturns lets the pops that end together be put back together, in their old order.
+	// gatherReturns is a batching delay. It lets the items of pops that fail at about the same time be
+	// put back together, in their original order.
 	gatherReturns = 20 * time.Millisecond
 	// maxReturnBackoff is the longest time between two attempts at a refused return.
 	maxReturnBackoff = 2 * time.Second
-	// refusedReturnNotice is how long returns are refused before that is a warning.
+	// refusedReturnNotice is how long returns must have been refused before the node raises a warning.
 	refusedReturnNotice = 2 * time.Second
 )
 
-// returnSender sends the queued returns to the log, one request at a time. A return that is refused
-// is set aside with the earlier pops of its key, which must not overtake it, and the others go on.
-// No refusal is final: it ends with more space, another setting, or a leader.
+// returnSender sends the queued returns to the log, one request at a time. A return is the write
+// that puts popped items back. If a return is refused, it is set aside for a retry, together with
+// the earlier pops of its key, whose returns must not overtake it. The returns of other keys
+// continue. No refusal is final: more space, a changed setting or a new leader ends it.
 type returnSender struct {
 	*Server
 	refused      []redis.Popped // the latest first
-	refusal      *gateway.Error // the last one
+	refusal      *gateway.Error // the latest refusal
 	refusedSince time.Time
 }
 
-// returnItems runs until ctx ends.
+// returnItems puts back the queued items, and retries refused returns with a backoff, until ctx
+// ends.
 func (s *Server) returnItems(ctx context.Context) {
 	sender := returnSender{Server: s}
 	var retry <-chan time.Time // nil unless a return is refused
@@ -61,7 +64,8 @@ func (s *Server) returnItems(ctx context.Context) {
 	}
 }
 
-// sendAll makes one attempt for each key of the pops, which are sorted with the latest first.
+// sendAll tries to put back pops, which are sorted with the latest first. Once a pop has been
+// refused on its own, sendAll adds it and the remaining pops of its key to s.refused.
 func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
 	type key struct {
 		database uint64
@@ -70,7 +74,8 @@ func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
 	var refused []redis.Popped
 	refusedKeys := map[key]bool{}
 	isRefused := func(p redis.Popped) bool { return refusedKeys[key{p.Database, p.Name}] }
-	// So many pops were refused together, and are sent one by one to find the cause among them.
+	// alone counts the remaining pops of a refused batch. They are sent one by one, to find the pop
+	// that caused the refusal.
 	alone := 0
 	for len(pops) > 0 && ctx.Err() == nil {
 		if isRefused(pops[0]) {
@@ -106,7 +111,8 @@ func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
 var errLargeItem = gateway.NewError(api.CodeValueTooLarge, "An item exceeds max-value-bytes, "+
 	"which was lowered after it was stored. Raise that setting, or finish the cluster's upgrade.")
 
-// send sends one request, and counts its items. After an error, none of them was put back.
+// send puts back pops with one request, and counts their items as returned or dropped. If it
+// returns an error, no item was put back.
 func (s *returnSender) send(
 	ctx context.Context, status *api.Status, pops []redis.Popped,
 ) *gateway.Error {
@@ -139,7 +145,8 @@ func (s *returnSender) send(
 	return nil
 }
 
-// writeOnce waits for the outcome of a write however long that takes, so a retry cannot double it.
+// writeOnce submits a write, and waits for its outcome without a timeout, until ctx ends. So a
+// retry after an error cannot apply the write twice.
 func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _ *gateway.Error) {
 	late := make(chan api.Result, 1)
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted})
@@ -163,7 +170,8 @@ func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _
 	}
 }
 
-// reportRefused updates the warning, and the share of the refused returns in the node's bound.
+// reportRefused sets or clears the warning about refused returns, and stores their size in
+// returns.refusedBytes.
 func (s *returnSender) reportRefused() {
 	s.returns.refusedBytes.Store(bytesOf(s.refused...))
 	switch {

@@ -11,16 +11,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// Each EVALSHA copies its cached text into its query, so one text has a low bound.
+// Limits of the scriptCache. The limit for one script is low, because each EVALSHA copies the
+// cached script into its query.
 const maxCachedScriptBytes, maxScriptCacheBytes, cachedScriptOverhead = 64 << 10, 4 << 20, 256
 
 var errLongCachedScript = redis.ReplyError(fmt.Sprintf("ERR a token with the role read can load "+
 	"a script of at most %d bytes; use EVAL_RO, or a token that may write", maxCachedScriptBytes))
 
-// scriptCache is a node's redis.ScriptCache. It drops the least recently used text. The zero value
-// is empty. It is safe for concurrent use.
+// scriptCache is a node's redis.ScriptCache. When it is full, it evicts the least recently used
+// script. The zero value is empty. It is safe for concurrent use.
 type scriptCache struct {
-	compiling sync.Mutex // bounds the memory and the CPU time of compilers
+	compiling sync.Mutex // allows one compilation at a time, to bound memory and CPU time
 
 	mu       sync.Mutex
 	byDigest map[string]*list.Element
@@ -33,7 +34,8 @@ type cachedScript struct {
 	text   []byte
 }
 
-// Get returns a text, which must not be changed, and counts that as a use.
+// Get returns the source of the script with the given digest, and marks it as recently used. The
+// caller must not modify the result.
 func (c *scriptCache) Get(digest string) (text []byte, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,7 +47,8 @@ func (c *scriptCache) Get(digest string) (text []byte, found bool) {
 	return element.Value.(cachedScript).text, true
 }
 
-// Load adds a copy of a text, unless it is too long or does not compile.
+// Load adds a copy of a script's source to the cache. It returns an error if the script is too long
+// or does not compile.
 func (c *scriptCache) Load(digest string, text []byte) error {
 	if _, found := c.Get(digest); found {
 		return nil
@@ -77,7 +80,7 @@ func (c *scriptCache) add(script cachedScript) {
 	}
 }
 
-// Flush drops all texts.
+// Flush empties the cache.
 func (c *scriptCache) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

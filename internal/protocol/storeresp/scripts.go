@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// Access returns the role and the prefix that a script or a handler takes into the log.
+// Access returns the token's role and prefix, which are written to the log with a call of a script
+// or a handler. In a transaction it also records them for checkGranted.
 func (p *plan) Access() redis.Access {
 	c := p.conn
 	access := redis.Access{Role: c.login.principal.Role, Prefix: c.login.principal.Prefix}
@@ -30,7 +31,8 @@ func countScripts(c *conn, s *api.Status) uint64 {
 	return r.Size
 }
 
-// checkGranted returns an error if a queued script may do more than the token allows by now.
+// checkGranted returns an error if a queued script was given more permissions than the token has
+// now.
 func (t *transaction) checkGranted(p *gateway.Principal) *gateway.Error {
 	for _, access := range t.granted {
 		if !p.Role.Includes(access.Role) || !strings.HasPrefix(access.Prefix, p.Prefix) {

@@ -18,7 +18,8 @@ func sentinelCommands() []*redis.Command {
 		cmd.Flags = redis.Public
 		return cmd
 	}
-	// Outside a transaction, a question about the master waits for an election.
+	// Outside a transaction, a subcommand that looks up the master first waits for the end of an
+	// election.
 	waiting := func(cmd *redis.Command) *redis.Command {
 		runners[cmd] = func(c *conn, a [][]byte) error {
 			c.server.wasAsked.Store(true)
@@ -41,7 +42,8 @@ func sentinelCommands() []*redis.Command {
 	}
 }
 
-// sentinelView returns what this connection's client may learn about the master now.
+// sentinelView returns the sentinel's current view of the cluster, as this connection's client may
+// see it.
 func (c *conn) sentinelView() *sentinel.View {
 	return c.server.sentinel.View(sentinel.Client{
 		Local: c.socket.LocalAddr(), AtSentinelPort: c.onlySentinel, HasRole: c.login.principal.Role != 0,
@@ -64,7 +66,8 @@ func role(p *plan, _ [][]byte) {
 	p.local.Array(0)
 }
 
-// wait plans WAIT replicas timeout. Every acknowledged write is on a majority already.
+// wait plans WAIT replicas timeout. It does not block, because every acknowledged write is on a
+// majority already.
 func wait(p *plan, a [][]byte) {
 	p.Integer(a[1])
 	if timeout, ok := redis.ParseInteger(a[2]); !ok {

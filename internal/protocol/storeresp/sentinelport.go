@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// StackExchange.Redis takes a server for either a sentinel or a master, by its INFO. The port of
-// --sentinel is for such clients. It has the TLS, the tokens and the limits of the Redis port.
+// StackExchange.Redis decides from a server's INFO whether it is a sentinel or a master, and never
+// treats it as both. The port of --sentinel is for such clients. It has the same TLS, tokens and
+// limits as the Redis port.
 
 // ServeSentinel is like Serve, for a port that is only a sentinel. Serve must run too.
 func (s *Server) ServeSentinel(l net.Listener) error { return s.accept(l, true) }

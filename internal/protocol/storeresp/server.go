@@ -36,8 +36,8 @@ type Server struct {
 	slow    stats.SlowLog
 	refused *stats.LimitLog
 
-	stopping   atomic.Bool     // it gives out no more items
-	parking    context.Context // ends when the connections with such requests must close
+	stopping   atomic.Bool     // the node is stopping, and hands out no more items
+	parking    context.Context // ends when the connections that wait in park must close
 	endParking func()
 	running    context.Context // ends with Shutdown
 	shutDown   func()
@@ -148,8 +148,8 @@ func (s *Server) count() connectionCount {
 	return connectionCount{int64(len(s.conns)), s.lastID}
 }
 
-// Shutdown closes the listener, and each connection once it has answered the commands that it has
-// read. When ctx ends, it closes the others too.
+// Shutdown closes the listeners, and closes each connection once it has answered the commands that
+// it has read. When ctx ends, it closes the remaining connections at once.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.closeListeners()
 	s.endParking()

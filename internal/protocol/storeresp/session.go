@@ -22,7 +22,8 @@ func (c *conn) setBlocked(blocked bool) {
 	}
 }
 
-// logIn checks a token. user is its name, or "default", which clients send if they have none.
+// logIn checks a token, and makes it the connection's token. user must be the token's name, or
+// "default", which clients send if they have no user name.
 func (c *conn) logIn(user, token []byte) error {
 	p := c.server.Gateway.Authenticate(string(token))
 	if p.Role == 0 || p.Name != "" && string(user) != p.Name && string(user) != "default" {
@@ -77,7 +78,7 @@ func hello(c *conn, a [][]byte) error {
 		}
 	}
 	if c.login.principal.Role == 0 {
-		// ioredis asks its sentinels in RESP2 only if this error has the word NOPROTO.
+		// ioredis falls back to RESP2 for its sentinels only if this error contains the word NOPROTO.
 		return redis.ReplyError("NOAUTH HELLO must be called with the client already authenticated, " +
 			"otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and " +
 			"select the RESP protocol version at the same time. To ask SENTINEL without a token, " +
@@ -107,7 +108,9 @@ func writeStrings(w *resp.Writer, all ...string) {
 }
 
 func reset(c *conn, _ [][]byte) error {
-	c.subscribed.deliver() // PUBLISH has counted these messages; after a failure the connection closes
+	// Deliver the queued messages first, because PUBLISH has counted them as received. If that fails,
+	// the connection closes.
+	c.subscribed.deliver()
 	c.subscribed.endAll()
 	c.endTransaction()
 	c.out.RESP3 = false
@@ -192,12 +195,12 @@ func (p *plan) setLabel(what string, label []byte, field func(*clientInfo) *stri
 	p.local.Status("OK")
 }
 
-// labels returns the connection's labels, with the changes that a transaction has queued.
+// labels returns the connection's clientInfo, including the changes that a transaction has queued.
 func (c *conn) labels() *clientInfo { return cmp.Or(c.multi.labels, c.shown.Load()) }
 
 func clientInfoLine(p *plan, _ [][]byte) { p.local.Text(p.conn.describe()) }
 
-// clientLineBytes is about the most that a line of CLIENT LIST takes.
+// clientLineBytes is the approximate maximum size of a line of CLIENT LIST.
 const clientLineBytes = 1024
 
 // clientList plans CLIENT LIST [TYPE type | ID id...]. Only an admin sees the connections of other

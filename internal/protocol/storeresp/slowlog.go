@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// operations yields the steps of a group and then its whole request, each with the name of the
-// command that the slow log shows for it.
+// operations yields the encoded steps of a command group, and then its whole request. Each comes
+// with the command name that the slow log shows for it.
 func (g commandGroup) operations(request []byte) iter.Seq2[[]byte, string] {
 	return func(yield func([]byte, string) bool) {
 		step, _ := g.stepRange()
@@ -38,8 +38,9 @@ func slowlogCommand() *redis.Command {
 		adminRow("slowlog|help", 2, slowlogHelp))
 }
 
-// adminRow returns a subcommand for admins, with an optional count. It runs after the commands
-// before it, also in a transaction.
+// adminRow returns the command table's entry for a subcommand that only admins may run, and that
+// takes an optional count. reply runs after the earlier commands have been executed, also in a
+// transaction.
 func adminRow(name string, arity int, reply func(c *conn, count int64)) *redis.Command {
 	run := func(c *conn, count int64, err error) error {
 		if e := c.login.principal.CheckRole(operation.Admin); e != nil {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// A client may stall its replies for writeTimeout, and for a second more with each minWriteRate
-	// bytes that it reads.
+	// A client that does not read its replies may stall a write for writeTimeout. It gets one more
+	// second for each minWriteRate bytes of the replies.
 	writeTimeout = 10 * time.Second
 	minWriteRate = 256 << 10
 
@@ -22,26 +22,28 @@ const (
 	minPieceBytes, maxPieceBytes = 512, 64 << 10
 	freeAheadBytes               = 2 << 10
 
-	// backlogTimeout is how long more than backlogBytes may wait behind a blocking command. They hold
-	// memory, and the end of the connection cannot be seen behind bytes that are not read.
+	// backlogTimeout is how long more than backlogBytes of input may wait behind a blocking command.
+	// That input holds memory, and the node cannot detect the end of the connection behind bytes that
+	// it has not read.
 	backlogTimeout, backlogBytes = 10 * time.Second, 32 << 10
 )
 
 var errBacklog = errors.New("a backlog has waited too long")
 
-// socket is a client's TCP connection, below TLS. While its goroutine is blocked, in a write or in
-// a blocking command, another one reads ahead. That notices when the client leaves. It also keeps
-// a client going that sends a long pipeline before it reads the first reply.
+// socket is a client's TCP connection, below TLS. While the connection's goroutine is blocked, in a
+// write or in a blocking command, a second goroutine reads ahead. Reading ahead detects that the
+// client has left. It also unblocks a client that sends a long pipeline before it reads the first
+// reply.
 type socket struct {
 	*gateway.Conn
 	stats       *stats.Counters
 	interrupted atomic.Bool // the server ends the connection: no more bytes are read
-	killed      atomic.Bool // by CLIENT KILL; it is interrupted too
+	killed      atomic.Bool // set by CLIENT KILL, which sets interrupted too
 	readBy      time.Time   // the current read deadline
 
 	ahead      [][]byte // bytes that were read ahead, oldest first
 	aheadBytes int64    // the capacity of those pieces
-	aheadErr   error    // what ended the connection after them
+	aheadErr   error    // the read error that follows the bytes in ahead
 	claim      budget.Claim
 	readsAhead bool // the goroutine of readAhead runs
 
@@ -65,7 +67,7 @@ func (s *socket) SetReadDeadline(t time.Time) error {
 		return nil
 	}
 	s.readBy = t
-	s.Conn.SetReadDeadline(t) // it fails only on a closed connection, as the next read will
+	s.Conn.SetReadDeadline(t) // fails only on a closed connection; then the next read fails too
 	if s.interrupted.Load() {
 		s.Conn.SetReadDeadline(past)
 	}
@@ -97,8 +99,9 @@ func (s *socket) read(p []byte) (int, error) {
 	return n, nil
 }
 
-// extendHandshake reports whether a handshake has timed out while the process was paused, and then
-// sets a new deadline. RQ connects for each job after its pop, and loses the job if that fails.
+// extendHandshake reports whether a TLS handshake has timed out while the process was paused, and
+// if so sets a new deadline. This matters for RQ, which opens a connection for each job after
+// popping it, and loses the job if that connection fails.
 func (s *socket) extendHandshake(err error) bool {
 	p := s.handshakePauses
 	if p == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !p.recent() {
@@ -139,9 +142,10 @@ func (s *socket) write(p []byte) (int, error) {
 }
 
 // readAhead reads on another goroutine until stop is called, or the node's budget allows no more.
-// It calls ended if the connection ends or is interrupted, or with errBacklog.
+// It calls ended if the connection ends or is interrupted. It also calls ended, with errBacklog, if
+// a backlog of input has waited for backlogTimeout.
 func (s *socket) readAhead(ended func(cause error)) (stop func()) {
-	if s.readsAhead { // a message is written during a blocking command
+	if s.readsAhead { // already running: a message is being written during a blocking command
 		return func() {}
 	}
 	s.readsAhead = true
@@ -185,7 +189,8 @@ func (s *socket) readAhead(ended func(cause error)) (stop func()) {
 	}
 }
 
-// hasEnded reports whether the connection was killed, or its end has arrived, behind any bytes.
+// hasEnded reports whether the connection was killed, or the client has closed its sending side,
+// even if unread bytes precede that close.
 func (s *socket) hasEnded() bool { return s.killed.Load() || sockets.InputEnded(s.TCPConn) }
 
 // discard drops all input, until the connection ends or its read deadline passes.
@@ -200,7 +205,8 @@ func (s *socket) discard() {
 	}
 }
 
-// makeRoom makes sure that the last piece is not full, and reports whether the budget allowed it.
+// makeRoom appends a piece to s.ahead, unless the last piece has free space. It returns false if
+// the budget does not allow a new piece.
 func (s *socket) makeRoom() bool {
 	if n := len(s.ahead); n > 0 && len(s.ahead[n-1]) < cap(s.ahead[n-1]) {
 		return true

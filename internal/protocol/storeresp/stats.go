@@ -30,7 +30,8 @@ func (s span) addTime(d time.Duration) {
 // LimitRefusals returns the number of refused commands for each limit.
 func (s *Server) LimitRefusals() map[string]uint64 { return s.refused.Totals() }
 
-// recordRefusal counts a refused command. It calls subject only if it also logs the command.
+// recordRefusal counts a command that was refused at a limit, and logs it unless the rate limit of
+// the log suppresses that. It calls subject only if it logs the command.
 func (c *conn) recordRefusal(limit redis.Limit, command string, subject func() redis.Subject) {
 	if total, logs := c.server.refused.Add(limit, time.Now()); logs {
 		s := subject()
@@ -40,7 +41,8 @@ func (c *conn) recordRefusal(limit redis.Limit, command string, subject func() r
 	}
 }
 
-// recordIfLimit records the current command if the connection itself has refused it at a limit.
+// recordIfLimit calls recordRefusal for the current command if err is a refusal at a limit. It is
+// for the refusals that the connection itself makes.
 func (c *conn) recordIfLimit(arguments [][]byte, err error) {
 	if err == nil {
 		return
@@ -50,7 +52,8 @@ func (c *conn) recordIfLimit(arguments [][]byte, err error) {
 	}
 }
 
-// escape returns any bytes as printable ASCII, whatever the format of the log.
+// escape returns text with Go escapes, so that it is printable ASCII whatever the format of the
+// log.
 func escape(text string) string {
 	quoted := strconv.QuoteToASCII(text)
 	return quoted[1 : len(quoted)-1]

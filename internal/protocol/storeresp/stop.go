@@ -11,23 +11,24 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
 )
 
-// A planned stop gives no error. At the master, it begins with a handover (handover.go). Workers
-// record a job right after its pop, and lose it if that fails. So the node then gives out no more
-// items, and serves all other commands for a while. A pop waits until its connection is closed,
-// because that is where a worker survives it.
+// During a planned stop, clients get no error. At the master, the stop begins with a handover
+// (handover.go). Then the node hands out no more items, but serves all other commands for a while,
+// because workers record a job right after popping it, and lose the job if that write fails. A new
+// pop waits until its connection is closed, because a worker survives a close during a pop.
 
 const (
 	stopGrace = time.Second
-	// After stopGrace, a connection is closed once it has been quiet for stopQuiet: a client that
-	// has just received a reply may be in the middle of a pipeline or a job. After half as long
-	// again, briefQuiet is enough, and after a second stopGrace all are closed.
+	// After stopGrace, a connection is closed once it has been quiet for stopQuiet, because a client
+	// that has just received a reply may be in the middle of a pipeline or a job. After 1.5 ×
+	// stopGrace, a silence of briefQuiet is enough. After 2 × stopGrace, all connections are closed.
 	stopQuiet, briefQuiet = 50 * time.Millisecond, 2 * time.Millisecond
 
 	readyPollEvery = 5 * time.Millisecond
 )
 
-// Stop moves the clients to other nodes while this one still works. It returns when they have their
-// replies, and all undelivered items are back; or 4 s after the handover, or when ctx ends.
+// Stop moves the clients to other nodes while this node still works. It returns once the clients
+// have their replies and all undelivered items have been put back. It returns at the latest 4 s
+// after the handover, or when ctx ends.
 func (s *Server) Stop(ctx context.Context) {
 	s.handOver(ctx)
 	s.stopping.Store(true)
@@ -70,8 +71,8 @@ func (s *Server) handOver(ctx context.Context) {
 	}
 }
 
-// transferLeadership reports whether another node leads, or may be about to. If not, the node tries
-// again when it closes.
+// transferLeadership requests a leadership transfer. It reports whether another node now leads, or
+// may be about to. If the transfer fails, the node tries again when it closes.
 func (s *Server) transferLeadership(ctx context.Context) bool {
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer call.Finish()
@@ -85,7 +86,7 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 	defer s.endParking()
 	began, quiet := time.Now(), stopQuiet
 	for left := s.connections(); len(left) > 0; {
-		received := map[*client]int64{} // of the connections that are quiet now
+		received := map[*client]int64{} // the command count of each connection that is quiet now
 		for _, c := range left {
 			if count := c.received.Load(); !c.working.Load() || c.shown.Load().blocked {
 				received[c] = count
@@ -100,16 +101,18 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 			}
 			return ends
 		})
-		// A worker whose pop ends uses its other connections at once, so they are closed first.
+		// Release the parked pops only after the first round of closes. A worker whose pop ends uses its
+		// other connections at once, so those connections are closed first.
 		if s.endParking(); time.Since(began) > stopGrace/2 {
 			quiet = briefQuiet
 		}
 	}
 }
 
-// isSilentSince reports whether the client has sent nothing since it had sent this many commands.
-// If the node has stalled, as under a CPU limit, a command may still wait in the kernel. The kernel
-// is asked first, so that a command which is read in between has time to be counted.
+// isSilentSince reports whether the client has sent nothing since c.received had the value
+// received. If the node has stalled, as under a CPU limit, a command may still wait in the kernel.
+// The kernel is checked first, so that a command which is read between the two checks has time to
+// be counted.
 func (c *client) isSilentSince(received int64) bool {
 	return !sockets.HasUnreadInput(c.socket.TCPConn) && c.received.Load() == received
 }
@@ -120,7 +123,8 @@ func (s *Server) isBusy() bool {
 		!s.returns.isIdle()
 }
 
-// park holds a request that would take an item from a node that stops.
+// park holds back a request that would take an item while the node is stopping. It blocks until
+// Server.parking ends, and returns errHangUp.
 func (c *conn) park() *gateway.Error {
 	c.out.send()
 	if c.subscribed.feed != nil {

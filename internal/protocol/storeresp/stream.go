@@ -18,8 +18,8 @@ type stream struct {
 	plain         bool // the port has TLS, and the client does not use it
 }
 
-// handshake runs the TLS handshake if the port has TLS. It returns the error to send to a client
-// that must use TLS, and does not.
+// handshake runs the TLS handshake if the port has TLS. If the port requires TLS and the client
+// does not use it, refusal is the error reply to send to the client.
 func (s *stream) handshake(port *Server) (refusal string, err error) {
 	if port.TLS == nil {
 		return "", nil
@@ -54,7 +54,8 @@ func (s *stream) handshake(port *Server) (refusal string, err error) {
 	return "", nil
 }
 
-// endTLS sends TLS's closure alert, without which OpenSSL reports the end as an error.
+// endTLS sends the TLS close_notify alert, without which OpenSSL reports the end of the connection
+// as an error.
 func (s *stream) endTLS() {
 	if secure, ok := s.ReadWriter.(*tls.Conn); ok {
 		_ = secure.CloseWrite() // the connection is closed anyway

@@ -24,8 +24,8 @@ type subscriptions struct {
 	out     *output
 	onEnded func() // closes the connection, after the hub has ended its subscriber
 
-	channels, patterns int            // how many it has
-	events             []pubsub.Topic // those that get only Sentinel's events; the hub has the others
+	channels, patterns int            // the numbers of subscriptions
+	events             []pubsub.Topic // topics for sentinel events only; the hub has the others
 	feed               *feed          // nil without subscriptions
 }
 
@@ -42,8 +42,8 @@ func subscribeCommands() []*redis.Command {
 	}
 }
 
-// isListening reports whether the connection is in RESP2's subscribed mode, in which a client could
-// not tell the replies to most commands from messages.
+// isListening reports whether the connection is in RESP2's subscribed mode. That mode forbids most
+// commands, because a client could not distinguish their replies from messages.
 func (s *subscriptions) isListening() bool { return s.count() > 0 && !s.out.RESP3 }
 
 func checkWhileListening(cmd *redis.Command) error {
@@ -55,7 +55,8 @@ func checkWhileListening(cmd *redis.Command) error {
 		"(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 }
 
-// topicsOf returns the name of one of subscribeCommands, and its arguments.
+// topicsOf parses one of the subscribeCommands. It returns the command's name in lower case, and
+// its arguments as topics.
 func (s *subscriptions) topicsOf(a [][]byte) (name string, topics []pubsub.Topic) {
 	name, topics = redis.Lowered(a[0]), make([]pubsub.Topic, len(a)-1)
 	for i, argument := range a[1:] {
@@ -68,7 +69,8 @@ func (s *subscriptions) topicsOf(a [][]byte) (name string, topics []pubsub.Topic
 	return name, topics
 }
 
-// subscribe runs SUBSCRIBE and PSUBSCRIBE, for all their arguments or for none.
+// subscribe runs SUBSCRIBE and PSUBSCRIBE. It subscribes either to all of the given topics or to
+// none.
 func subscribe(c *conn, a [][]byte) error {
 	s := &c.subscribed
 	defer s.afterSubscribing()
@@ -113,8 +115,9 @@ var subscribeOperation = func() operation.Description {
 var errLongPattern = redis.ReplyError(fmt.Sprintf("ERR a pattern may have at most %d bytes",
 	redis.MaxPatternBytes))
 
-// addTopics subscribes at the hub, once the node has applied all that was published before. It
-// reports for each topic whether it is new.
+// addTopics subscribes to topics at the hub. It first makes a linearizable read, so that the node
+// has applied all messages that were published earlier. It reports for each topic whether it is
+// new.
 func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	if len(topics) == 0 {
 		return nil, nil
@@ -130,7 +133,9 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	call.SetAnyTimeout(p.timeout)
 	call.Operation, call.Encoded = &subscribeOperation, dispatch.Operations.Encode(nil, redis.Clock{})
 	e := c.retryThroughOutage(context.Background(), &call, p)
-	if e == nil { // a node with a full disk reads through the leader, and may lag
+	// A node with a full disk reads through the leader and may lag, so wait until it has applied the
+	// read's index.
+	if e == nil {
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}
 	if e == nil && !c.subscribed.usesHub() {
@@ -161,7 +166,8 @@ func (s *subscriptions) checkTopics(topics []pubsub.Topic) error {
 	return nil
 }
 
-// subscribeError returns an error of pubsub.Subscriber.Add as the client gets it.
+// subscribeError converts an error of pubsub.Subscriber.Add into the error for the client. If the
+// subscriber has ended, it also marks the connection for closing.
 func (s *subscriptions) subscribeError(err error) error {
 	switch err {
 	case nil:
@@ -207,7 +213,8 @@ func unsubscribe(c *conn, a [][]byte) error {
 	return nil
 }
 
-// all returns the patterns or the channels, sorted.
+// all returns the connection's subscribed channels, or its patterns if patterns is true, sorted by
+// name.
 func (s *subscriptions) all(patterns bool) (topics []pubsub.Topic) {
 	if s.usesHub() {
 		topics = s.feed.Topics(patterns)
@@ -221,7 +228,7 @@ func (s *subscriptions) all(patterns bool) (topics []pubsub.Topic) {
 	return topics
 }
 
-// note counts a subscription that comes (1) or goes (-1).
+// note updates the counts for a subscription that is added (by is 1) or removed (by is -1).
 func (s *subscriptions) note(t pubsub.Topic, by int) {
 	if t.IsPattern {
 		s.patterns += by
@@ -230,7 +237,8 @@ func (s *subscriptions) note(t pubsub.Topic, by int) {
 	}
 }
 
-// confirm writes the reply for one topic of a command, or for none.
+// confirm writes the confirmation of a subscribe or unsubscribe command for the topic t. t is nil
+// if there was nothing to unsubscribe from.
 func (s *subscriptions) confirm(command string, t *pubsub.Topic) {
 	s.out.Push(3)
 	s.out.String(command)

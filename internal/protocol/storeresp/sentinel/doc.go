@@ -1,21 +1,23 @@
 // Package sentinel lets a node act as a Redis Sentinel.
 //
-// Sentinel is how Redis clients take several addresses. A client asks a sentinel for the master,
-// sends its commands there, and subscribes to the event +switch-master to learn of a failover.
-// Every node takes writes, but clients treat each new answer of a sentinel as a failover. So all
-// nodes name the same master, usually the leader. Each finds it in its own status.
+// Sentinel is the way in which a Redis client can be configured with several addresses. A client
+// asks a sentinel for the master, sends its commands there, and subscribes to the event
+// +switch-master to learn of a failover. Every node accepts writes, but clients treat each new
+// answer of a sentinel as a failover. So all nodes name the same master, usually the leader. Each
+// node derives the master from its own status.
 //
 // At +switch-master, some clients close their other connections at once, and resend every pipeline
-// whose replies they have not read. A write that is in flight at that moment is doubled, and the
-// item of a pop is lost. So a planned change of the master comes with a handover: the node holds
-// back new writes, and lets those in flight finish. A moment after the change, it runs the held
-// writes of the clients that are still there. Reads go on, because a resent read is harmless.
+// whose replies they have not read. A write that is in flight at that moment is applied twice, and
+// the item of a pop is lost. So a planned change of the master comes with a handover: the node
+// holds back new writes, and lets the writes in flight finish. A moment after the change, it runs
+// the held writes of the clients that are still connected. Reads continue, because a resent read is
+// harmless.
 //
-// Such a client may have a connection to any node, so the leader has every node prepare
-// (internal/core/host/handover.go: PrepareTransfer).
+// Such a client may have a connection to any node, so the leader asks every node to begin a
+// handover (internal/core/host/handover.go: PrepareTransfer).
 //
-// The package knows no connection. Package storeresp gives each one a [Gate] for its writes, a
-// [Subscription] for events, and a [View] for each question.
+// This package has no access to connections. Package storeresp gives each connection a [Gate] for
+// its writes, a [Subscription] for events, and a [View] for each SENTINEL command.
 //
 // # Where to look
 //

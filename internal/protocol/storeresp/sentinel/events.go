@@ -29,16 +29,17 @@ func (s *Sentinel) Subscribe(wake func()) *Subscription {
 	return subscription
 }
 
-// Close ends the calls of wake.
+// Close ends the subscription, so that its wake function is no longer called.
 func (s *Subscription) Close() {
 	s.sentinel.mu.Lock()
 	defer s.sentinel.mu.Unlock()
 	delete(s.sentinel.subscriptions, s)
 }
 
-// Switches returns the payloads of SwitchMaster, one for each name of the master, or nil if the
-// master has not changed since the last call. local is the address that the client has reached. A
-// node's first master is announced as its own predecessor, for clients that have asked too early.
+// Switches returns the payloads of the SwitchMaster events, one for each of the MasterNames, or nil
+// if the master has not changed since the last call. local is the address that the client has
+// connected to. A node's first master is announced as both the old and the new master, for clients
+// that asked before there was one.
 func (s *Subscription) Switches(local net.Addr) (payloads [][]byte) {
 	master := s.sentinel.last.Load()
 	if master == s.announced {

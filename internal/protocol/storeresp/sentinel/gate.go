@@ -10,10 +10,12 @@ import (
 // the connection has a write in flight. Begin, AwaitsPipeline and EndPipeline belong to the
 // connection's goroutine; any goroutine may call the other methods.
 type Gate struct {
-	sentinel   *Sentinel
-	opened     time.Time
-	inFlight   atomic.Bool // a write of the current pipeline has begun, and does not sleep
-	answeredIn *Handover   // the handover during which the last pipeline with a write ended
+	sentinel *Sentinel
+	opened   time.Time
+	// inFlight is set once the current pipeline has begun a write, except while that write waits for
+	// an item.
+	inFlight   atomic.Bool
+	answeredIn *Handover // the handover during which the last pipeline with a write ended
 }
 
 // NewGate returns the gate for a new connection.
@@ -22,17 +24,19 @@ func (s *Sentinel) NewGate() *Gate { return &Gate{sentinel: s, opened: time.Now(
 // InFlight reports whether a write has begun whose reply has not been sent.
 func (g *Gate) InFlight() bool { return g.inFlight.Load() }
 
-// Begin marks a write as in flight, unless a handover holds it back. It then returns a channel,
-// and the caller must call Begin again when that is closed. Before it holds a pipeline that has
-// begun, it calls sendReplies.
+// Begin marks a write as in flight, and returns nil. If a handover holds the write back, Begin
+// returns a channel instead, and the caller must call Begin again when that channel is closed. If
+// the pipeline has already run a write, Begin calls sendReplies before it holds back the rest.
 func (g *Gate) Begin(sendReplies func() error) (held <-chan struct{}) {
-	// The mark comes first, so either the handover sees it, or this write sees the handover.
+	// Set inFlight before looking for a handover, so that either the handover sees the flag, or this
+	// write sees the handover.
 	continuesPipeline := g.inFlight.Swap(true)
 	h, hold := g.hold()
 	if h == nil {
 		return nil
 	}
-	// A pipeline may have paused just before the handover, when nothing waited for its rest.
+	// This write may continue a pipeline that paused just before the handover began, when the
+	// connection did not yet wait for the rest of a pipeline.
 	mayContinuePipeline := time.Since(h.began) < PipelineGap && g.answeredIn != h
 	if (continuesPipeline || mayContinuePipeline) && h.waitsForPipelines() {
 		return nil
@@ -44,7 +48,8 @@ func (g *Gate) Begin(sendReplies func() error) (held <-chan struct{}) {
 	return hold.Done()
 }
 
-// BeginWoken is Begin for a blocking write that has slept. It does not block.
+// BeginWoken is like Begin, for a blocking write that has been woken from its wait queue. It sends
+// no replies, so it does not block.
 func (g *Gate) BeginWoken() (held <-chan struct{}) {
 	g.inFlight.Store(true)
 	h, hold := g.hold()
@@ -72,12 +77,13 @@ func (g *Gate) hold() (*Handover, context.Context) {
 	return h, hold
 }
 
-// Withdraw removes the mark of a write that sleeps, or whose connection ends.
+// Withdraw marks the connection's write as no longer in flight. Call it when the write starts to
+// wait for an item, or when the connection ends.
 func (g *Gate) Withdraw() { g.inFlight.Store(false) }
 
-// AwaitsPipeline reports whether the connection must read on for PipelineGap, before the client
-// gets the replies to its writes. Whatever arrives now was sent without waiting for those replies,
-// so the client would resend it together with them.
+// AwaitsPipeline reports whether the connection must keep reading for PipelineGap before it sends
+// the replies to its writes. Commands that arrive in that time were sent without waiting for those
+// replies, so the client would resend them together with the writes.
 func (g *Gate) AwaitsPipeline() bool {
 	h := g.sentinel.handover.Load()
 	return h != nil && h.waitsForPipelines() && g.inFlight.Load()

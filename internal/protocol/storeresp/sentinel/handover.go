@@ -11,10 +11,12 @@ import (
 const (
 	// MaxHandoverDelay is how long the change of the master waits for the writes in flight.
 	MaxHandoverDelay = 2 * time.Second
-	// maxLeaderDelay is how long the leader may go on asking, while it waits for other nodes.
+	// maxLeaderDelay is how long the leader's repeated calls of PrepareTransfer, while it waits for
+	// other nodes, can extend a handover.
 	maxLeaderDelay = MaxHandoverDelay + time.Second
-	// maxPipelineDelay is how long a pipeline that has begun may go on. It ends the turn of a client
-	// that never pauses, such as one that shares a connection between its callers.
+	// maxPipelineDelay is how long after the start of a handover a pipeline that has begun may
+	// continue. The limit is for a client that never pauses, such as one that shares a connection
+	// between its callers.
 	maxPipelineDelay = time.Second
 	// PipelineGap is the silence after which a pipeline counts as complete.
 	PipelineGap = 25 * time.Millisecond
@@ -29,8 +31,8 @@ const (
 // Handover is one planned change of the master, at one node. Writes are held back while it lasts.
 type Handover struct {
 	began  time.Time
-	leader uint64            // at the beginning
-	master *api.MemberStatus // likewise; nil if there has been none
+	leader uint64            // the leader's ID when the handover began
+	master *api.MemberStatus // the master at that time; nil if there has been none
 
 	ready      atomic.Bool  // the master may change now
 	askedAfter atomic.Int64 // the time.Duration from began to the last call of PrepareTransfer
@@ -73,7 +75,7 @@ func (s *Sentinel) BeginHandover() *Handover {
 	h.holdsOld, h.end = context.WithCancel(s.running)
 	h.holdsNew, h.admitNew = context.WithCancel(h.holdsOld)
 	s.handover.Store(h)
-	h.ready.Store(!s.node.HasClients()) // a later client sees the handover
+	h.ready.Store(!s.node.HasClients()) // a client that connects later sees the handover
 	go s.runHandover(h)
 	return h
 }
@@ -85,7 +87,7 @@ func (s *Sentinel) runHandover(h *Handover) {
 	h.ready.Store(true)
 	changed, isMaster := s.awaitChange(h)
 	h.ready.Store(false) // a further transfer needs a handover of its own
-	if isMaster {        // clients are connecting here to stay
+	if isMaster {        // this node is the master, so new connections will stay
 		h.admitNew()
 	}
 	if changed {
@@ -93,7 +95,8 @@ func (s *Sentinel) runHandover(h *Handover) {
 	}
 }
 
-// awaitWritesInFlight returns when no connection has had a write in flight for replyGrace.
+// awaitWritesInFlight waits until no connection has had a write in flight for replyGrace, but at
+// most until MaxHandoverDelay after the handover began.
 func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	busyAt := h.began.Add(PipelineGap)
 	for time.Since(busyAt) < replyGrace && time.Since(h.began) < MaxHandoverDelay {
@@ -106,9 +109,9 @@ func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	}
 }
 
-// awaitChange reports whether there is a new master, or a master under a new leader, and whether
-// that master is this node. It gives up two election timeouts after the leader has last asked, by
-// which time the transfer has failed.
+// awaitChange waits until there is a new master, or a master under a new leader. It reports whether
+// that has happened, and whether the master is this node. It gives up two election timeouts after
+// the leader's last call of PrepareTransfer, by which time the transfer has failed.
 func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
 	readyAfter := time.Since(h.began)
 	for sleep(h.holdsOld, handoverPollEvery) {
@@ -126,7 +129,7 @@ func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
 	return false, false
 }
 
-// sleep reports whether the time has passed before ctx has ended.
+// sleep waits for d, or until ctx ends. It returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

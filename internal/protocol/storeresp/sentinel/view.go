@@ -15,26 +15,28 @@ var MasterNames = []string{"drystone", "mymaster"}
 
 const errNoSuchMaster = redis.ReplyError("ERR No such master with that name")
 
-// Client describes the connection that asks a question.
+// Client describes the connection for which a View is made.
 type Client struct {
-	Local          net.Addr // the address that it has reached
-	AtSentinelPort bool     // it came to the port of --sentinel
+	Local          net.Addr // the node's address that the client has connected to
+	AtSentinelPort bool     // it connected to the port of --sentinel
 	// HasRole is false without a valid token, which clients do not send to sentinels by default. Such
 	// a client learns no address but the master's.
 	HasRole bool
 }
 
-// View answers one command from the node's status. Each method with a name writes the reply to a
-// subcommand of SENTINEL, or returns an error if there is no master with that name.
+// View answers one command from the node's status. Each method that takes a master's name writes
+// the reply to a subcommand of SENTINEL. Master, Sentinels and Replicas return an error if there is
+// no master with that name.
 type View struct {
 	client Client
 	status api.Status
 	master *api.MemberStatus // or nil
-	// others are the other members that have the client's kind of port, with its address in RESP.
+	// others are the other members that have the same kind of port as the client uses, a Redis port or
+	// a sentinel port. Their field RESP holds the address of that port.
 	others []api.MemberStatus
 }
 
-// View returns what a client may learn now.
+// View returns the current view of the cluster for a client.
 func (s *Sentinel) View(c Client) *View {
 	v := &View{client: c, status: s.node.Status()}
 	v.master = s.NamedMaster(v.status.NodeID)
@@ -49,8 +51,9 @@ func (s *Sentinel) View(c Client) *View {
 	return v
 }
 
-// splitAddress splits an advertised address. If that stands for all interfaces, as it can at a
-// single node, the host is the one that the client has reached.
+// splitAddress splits an advertised address into host and port. If the address stands for all
+// interfaces, as it can on a single node, the host is taken from local, the address that the client
+// has connected to.
 func splitAddress(address string, local net.Addr) (host, port string) {
 	host, port, _ = net.SplitHostPort(address)
 	if host == "" || net.ParseIP(host).IsUnspecified() {
@@ -128,8 +131,8 @@ func (v *View) Sentinels(w *resp.Writer, name string) error {
 	return nil
 }
 
-// Replicas answers REPLICAS. It lists none, because clients check that a replica does not have the
-// role of a master.
+// Replicas answers REPLICAS. It lists no replicas, because clients check that a replica does not
+// have the role of a master, and every node reports that role.
 func (v *View) Replicas(w *resp.Writer, name string) error {
 	if !slices.Contains(MasterNames, name) {
 		return errNoSuchMaster
@@ -138,7 +141,7 @@ func (v *View) Replicas(w *resp.Writer, name string) error {
 	return nil
 }
 
-// InfoLines returns the section Sentinel of INFO, as names and values in turn.
+// InfoLines returns the Sentinel section of INFO, as alternating names and values.
 func (v *View) InfoLines() []any {
 	if v.master == nil {
 		return []any{"sentinel_masters", 0, "sentinel_tilt", 0}
@@ -160,7 +163,8 @@ func (v *View) writeMaster(w *resp.Writer, name string) {
 
 func runID(m api.MemberStatus) string { return fmt.Sprintf("%040x", m.ID) }
 
-// writeInstance writes a member as Sentinel describes a server. more has names and values in turn.
+// writeInstance writes a member in the format in which Sentinel describes a server. more holds
+// further fields, as alternating names and values.
 func (v *View) writeInstance(w *resp.Writer, name string, m api.MemberStatus, more ...any) {
 	host, port := splitAddress(m.RESP, v.client.Local)
 	fields := append([]any{"name", name, "ip", host, "port", port, "runid", runID(m)}, more...)

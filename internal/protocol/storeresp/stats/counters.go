@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Scripts invent error codes. Beyond maxErrorCodes, a new one counts as OTHER.
+// Scripts can return arbitrary error codes, so the number of codes is limited. Once there are
+// maxErrorCodes, a new code counts as OTHER.
 const (
 	maxErrorCodes, maxErrorCodeBytes = 128, 32
 	ownErrorCodes                    = `ERR WRONGTYPE NOSCRIPT EXECABORT NOAUTH NOPERM WRONGPASS
@@ -25,7 +26,7 @@ type Counters struct {
 	Input, Output       Traffic
 	RejectedConnections atomic.Int64
 
-	commands  map[*redis.Command]*Command // never changed; nil stands for an unknown command
+	commands  map[*redis.Command]*Command // read-only; the key nil stands for unknown commands
 	peakBytes atomic.Uint64               // the largest used_memory that INFO has reported
 
 	mu      sync.Mutex
@@ -71,7 +72,8 @@ func NewCounters(all []*redis.Command) *Counters {
 	return c
 }
 
-// Of returns the counters of a command. Unknown commands, which are nil, share theirs.
+// Of returns the counters of a command. All unknown commands, for which cmd is nil, share one set
+// of counters.
 func (c *Counters) Of(cmd *redis.Command) *Command { return c.commands[cmd] }
 
 // Reset clears the sections commandstats and errorstats.
@@ -85,7 +87,7 @@ func (c *Counters) Reset() {
 }
 
 // Sample records the counters from which INFO derives its rates. The rates cover the last eight
-// calls.
+// samples.
 func (c *Counters) Sample() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,8 +106,9 @@ func (c *Counters) resetErrors() {
 	}
 }
 
-// CountError counts an error by its first word. Only a word in capitals is a code: a script's error
-// may begin with a key, and INFO names none.
+// CountError counts an error reply under its code, which is its first word. A word that is not in
+// capitals counts as ERR, because a script's error may begin with a key, and INFO must not reveal
+// keys.
 func (c *Counters) CountError(text string) {
 	code, _, _ := strings.Cut(text, " ")
 	if code == "" || len(code) > maxErrorCodeBytes ||

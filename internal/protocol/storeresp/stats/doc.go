@@ -1,7 +1,8 @@
-// Package stats has what the Redis port records about its work, and the reply to INFO.
+// Package stats records the work of the Redis port, and formats the reply to INFO.
 //
 // The records belong to one node, and last until it stops. None of them is replicated. They are
-// safe for concurrent use, and the package knows no connection: package storeresp reports to it.
+// safe for concurrent use. This package has no access to connections: package storeresp reports to
+// it.
 //
 //   - [Counters] counts commands, errors and traffic. Each command adds to it, so the frequent
 //     counters are atomics.

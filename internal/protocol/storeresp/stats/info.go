@@ -18,16 +18,16 @@ type Info struct {
 	RedisVersion string
 	Mode         string // "standalone" or "sentinel"
 	RunID        string
-	LocalAddress string // that the client has reached, as host:port
+	LocalAddress string // the host:port that the client has connected to
 	SystemBytes  uint64 // the node's memory; 0 if that is not known
 
 	Connected, Blocked int64 // connections, now
 	Accepted           int64 // connections, since the start
 	MaxClients         int
-	Channels, Patterns int // that have subscribers
+	Channels, Patterns int // the numbers of channels and patterns with subscribers
 
-	// These functions may be costly, and are called only for their section. Lines are names and
-	// values in turn.
+	// These functions may be costly, so each is called only if its section is requested. The lines
+	// that they return are alternating names and values.
 	Scripts  func() uint64
 	Keyspace func() (lines []any)
 	Sentinel func() (lines []any) // only in the mode "sentinel"
@@ -36,10 +36,10 @@ type Info struct {
 // section is a part of the reply to INFO.
 type section struct {
 	title string
-	lines func(*Info) []any // names and values in turn
+	lines func(*Info) []any // alternating names and values
 }
 
-// Every node takes writes, so each is a master to a Redis client.
+// sections lists the sections of INFO. Every node accepts writes, so each reports the role master.
 var sections = []section{
 	{"Server", serverLines},
 	{"Clients", func(i *Info) []any {
@@ -103,7 +103,8 @@ func (i *Info) Text(arguments [][]byte) string {
 	return strings.Join(texts, "\r\n")
 }
 
-// zeros returns the fields, separated by spaces, that count features which a node does not have.
+// zeros returns a line with the value 0 for each of the space-separated names. It is for the fields
+// that count features which a node does not have.
 func zeros(names string) (lines []any) {
 	for name := range strings.FieldsSeq(names) {
 		lines = append(lines, name, 0)
@@ -137,7 +138,8 @@ func (c *Counters) samplePeak(bytes uint64) uint64 {
 	}
 }
 
-// formatMemory formats a size as the fields of INFO that dashboards show, such as 1.50M.
+// formatMemory formats a size for the "_human" fields of INFO, which dashboards show; for example,
+// 1.50M.
 func formatMemory(bytes uint64) string {
 	if bytes < 1024 {
 		return fmt.Sprint(bytes, "B")

@@ -42,7 +42,8 @@ func residentBytes() uint64 {
 	return pages * uint64(os.Getpagesize())
 }
 
-// sizeIfKnown returns both forms of a size, or nothing for 0.
+// sizeIfKnown returns two lines for a size, one in bytes and one human-readable. It returns nil if
+// the size is 0, which means unknown.
 func sizeIfKnown(name string, bytes uint64) []any {
 	if bytes == 0 {
 		return nil

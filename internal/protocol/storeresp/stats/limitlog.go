@@ -9,11 +9,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Job libraries hide the error of a refused command, and retry it forever. So the node that sends
-// the error also counts it, logs it, and has a warning while it repeats.
+// Job libraries hide the error of a refused command, and retry the command forever. So the node
+// that sends the error also counts it and logs it, and raises a warning while the refusals
+// continue.
 
-// A limit has a warning from the refusalsToWarn-th refusal of a series on. A series ends after
-// seriesGap without a refusal, which is longer than the periods of the libraries' upkeep.
+// A series is a run of refusals at one limit. It raises a warning once it has refusalsToWarn
+// refusals. It ends after seriesGap without a refusal, which is longer than the intervals of the
+// job libraries' periodic maintenance.
 const (
 	refusalsToWarn = 3
 	seriesGap      = 2 * time.Minute
@@ -79,7 +81,8 @@ func (l *LimitLog) Totals() map[string]uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := map[string]uint64{}
-	for _, limit := range redis.Limits { // so that increase() counts the first refusal too
+	// Export a zero for each limit, so that Prometheus's increase() counts the first refusal too.
+	for _, limit := range redis.Limits {
 		all[string(limit)] = 0
 	}
 	for limit, n := range l.limits {

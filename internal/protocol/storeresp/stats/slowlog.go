@@ -13,9 +13,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// Every node applies every write, so the store reports slow operations whichever node or protocol
-// has accepted them. The log holds neither the Redis command nor its client. The connection that
-// has sent the operation adds both when it gets the result.
+// Every node applies every write, so the store reports a slow operation regardless of the node or
+// protocol that accepted it. The Raft log holds neither the Redis command nor its client. The
+// connection that sent the operation adds both to the slow log's entry when it gets the result.
 
 // MaxSlowEntries is how many entries a SlowLog holds.
 const MaxSlowEntries = 128
@@ -39,7 +39,8 @@ type SlowEntry struct {
 	hash uint64 // of the encoded operation
 }
 
-// Sender is the origin of an operation. Without an address, Command is the operation's name.
+// Sender identifies the command and the client that an operation came from. If the client is not
+// known, Address is empty, and Command is the name of the operation.
 type Sender struct{ Command, Address, ClientName string }
 
 var slowSeed = maphash.MakeSeed()
@@ -81,8 +82,9 @@ func (l *SlowLog) Reset() {
 	l.entries = nil
 }
 
-// Claim gives a client to the entries that its request has caused. fromID is NextID at the
-// request's start. operations yields each encoded operation of the request, with its command.
+// Claim attributes to client the entries that the client's request has caused. fromID is the result
+// of NextID at the request's start. operations yields each encoded operation of the request, with
+// the name of its command.
 func (l *SlowLog) Claim(fromID int64, client Sender, operations iter.Seq2[[]byte, string]) {
 	unclaimed := map[uint64]int{}
 	for _, e := range l.Newest(MaxSlowEntries) {
@@ -99,7 +101,8 @@ func (l *SlowLog) Claim(fromID int64, client Sender, operations iter.Seq2[[]byte
 	}
 }
 
-// setSender completes the oldest entry from an ID on that has a hash and no client.
+// setSender sets the sender of one entry: the oldest that has an ID of at least fromID, the given
+// hash, and no client yet.
 func (l *SlowLog) setSender(fromID int64, hash uint64, s Sender) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
