@@ -41,9 +41,9 @@ const (
 	subscriptionBytes = 64
 )
 
-// workPerTurn is the amount of work after which CatchUp releases the hub's lock. Each delivery and
+// workPerLock is the amount of work after which CatchUp releases the hub's lock. Each delivery and
 // each step of pattern matching counts as one.
-const workPerTurn = 1 << 16
+const workPerLock = 1 << 16
 
 // Hub is the store.Listener of one node. Its methods may be called from any goroutine.
 type Hub struct {
@@ -91,7 +91,7 @@ func (h *Hub) dispatchAll() {
 func (h *Hub) CatchUp() {
 	for end := h.inbox.end.Load(); h.inbox.done.Load() < end; {
 		h.mu.Lock()
-		for work := 0; work < workPerTurn && h.inbox.done.Load() < end; {
+		for work := 0; work < workPerLock && h.inbox.done.Load() < end; {
 			m, position, isGap := h.inbox.take()
 			if isGap {
 				h.endAll(ErrSkipped)

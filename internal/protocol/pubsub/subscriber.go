@@ -110,9 +110,9 @@ func (s *Subscriber) push(d *delivery) {
 	}
 }
 
-// bytesPerTurn is how many bytes Deliver writes before it takes the hub's lock again, and frees the
-// written messages.
-const bytesPerTurn = 64 << 10
+// deliverBatchBytes is how many bytes Deliver writes before it takes the hub's lock again, and
+// frees the written messages.
+const deliverBatchBytes = 64 << 10
 
 // Deliver passes the messages that are queued now to write, in order. write may block. If the
 // subscriber has ended, Deliver returns the cause.
@@ -124,7 +124,7 @@ func (s *Subscriber) Deliver(write func(Topic, keyspace.Message)) error {
 		front, n := s.queue[:left], 0
 		s.writing = true
 		h.unlock()
-		for bytes := int64(0); n < left && bytes < bytesPerTurn; n++ {
+		for bytes := int64(0); n < left && bytes < deliverBatchBytes; n++ {
 			write(front[n].topic.Topic, front[n].Message)
 			bytes += bytesOf(front[n].Message)
 		}
