@@ -6,7 +6,8 @@ import "github.com/drystone-store/drystone/internal/store/keyspace"
 type Listener interface {
 	// Published receives the messages of one command that has taken effect. It may keep the slice.
 	Published([]keyspace.Message)
-	// Skipped reports that a snapshot replaces entries, whose messages the listener will not get.
+	// Skipped is called when a snapshot replaces log entries. The listener will not receive the
+	// messages that those entries published.
 	Skipped()
 }
 

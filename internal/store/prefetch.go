@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Prefetch implements statemachine.Traits. It does not decode the commands: nearly all begin with
-// their name, and a wrong guess costs only a lookup.
+// Prefetch implements statemachine.Traits. It loads the objects that the first requests name into
+// the CPU's cache, and returns how many requests it has covered. It does not decode the commands:
+// nearly all begin with the name of their object, and a wrong guess costs only a lookup.
 func (s *Store) Prefetch(requests []api.Request) (covered int) {
 	if !s.x.WantsPrefetch() {
 		return len(requests)
@@ -33,7 +34,8 @@ func (s *Store) Prefetch(requests []api.Request) (covered int) {
 	return covered
 }
 
-// firstName also selects the command's database. Prefetch looks for all names in the last one.
+// firstName returns the first field of a command, which is usually a name. It also selects the
+// command's database, so Prefetch looks up all names in the database of the last command.
 func (s *Store) firstName(command []byte) []byte {
 	database, command := operation.SplitDatabase(command)
 	s.x.Select(database)

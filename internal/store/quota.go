@@ -28,8 +28,9 @@ func (s *Store) Frees(cmd []byte) bool {
 	return o != nil && !o.Adds(cmd)
 }
 
-// ExemptByKind reports whether cluster version 4 accepts a command at the quota. It goes by the
-// kinds of the command and of its steps. The list is part of that version, and never changes.
+// ExemptByKind reports whether cluster version 4 accepts a command at the quota. It considers only
+// the kind of the command, or the kinds of a transaction's steps. The list of kinds is part of that
+// version, and never changes.
 func (s *Store) ExemptByKind(cmd []byte) bool {
 	return allWritesPass(cmd, func(o *execution.Operation) bool {
 		switch execution.KindOf(o) {
@@ -43,8 +44,8 @@ func (s *Store) ExemptByKind(cmd []byte) bool {
 	})
 }
 
-// allWritesPass reports whether a command's operation passes a test. A transaction passes if every
-// write among its steps does, in either branch.
+// allWritesPass reports whether passes returns true for the operation of cmd. For a transaction, it
+// must return true for every step that writes, in both branches.
 func allWritesPass(cmd []byte, passes func(*execution.Operation) bool) bool {
 	o := WriteOf(cmd)
 	if o == nil || execution.KindOf(o) != native.KindTxn && execution.KindOf(o) != redis.KindExec {
