@@ -18,7 +18,7 @@ type Budget struct {
 	CopiedBytes    int // the size of the stored values that the command has written again
 	memoryLeft     int // the bytes that the command may still allocate
 	returnedBytes  int // the size of the elements in a Redis reply
-	replyBytesLeft int // negative if the first value alone exceeded the limit on the reply
+	replyBytesLeft int // negative if the reply's first value alone exceeded the size limit
 	largestElement int // the size of the reply's largest element, if it may stretch; see Headroom
 	Scripts        Scripts
 

@@ -1,5 +1,9 @@
-// Package execution has what one command of the store works with: the keyspace, a budget, scratch
-// memory, and the Reply that it returns. The operations of HTTP and of Redis share all of it.
+// Package execution holds the resources that one command of the store works with: the keyspace, a
+// budget, scratch memory, and the Reply that the command returns. The operations of HTTP and of
+// Redis share all of them.
+//
+// "Step" has two meanings here. In a budget, a step is the unit of work that the setting
+// max_script_steps limits (charge.go). In a transaction or a pipeline, a step is one operation.
 package execution
 
 import (
@@ -10,31 +14,34 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Execution is the context of one command or query after another. Only its data is replicated.
+// Execution is the context in which a command or query runs. It is reused from one command to the
+// next. Only the data in its keyspace is replicated.
 type Execution struct {
 	keyspace.Editor
 	Budget
 	Pages Pages
 
-	Values      Values     // of the reply to the current operation
-	Object      ObjectInfo // likewise
+	Values      Values     // the values in the reply to the current operation
+	Object      ObjectInfo // memory for Reply.Object of the current operation
 	StepReplies Values     // the encoded replies to the steps of a Redis transaction
 	StepDecoder Decoder
-	Strings     codec.Strings // for names and members on their way to the keyspace, which copies them
-	Interpreter any           // of scripts; nil until one runs
+	Strings     codec.Strings // allocates names and members, which the keyspace then copies
+	Interpreter any           // the Lua interpreter; nil until a script runs
 	Stopwatch   Stopwatch
 
-	// LongReply replaces the reply to a transaction whose results are too long for one piece.
+	// LongReply replaces the reply to a transaction whose results are too long for a single byte
+	// slice. It holds the encoded reply in pieces.
 	LongReply *api.Rope
 }
 
 // Operation is the declaration of one of the store's operations.
 type Operation = operation.Operation[Execution, Reply]
 
-// Set is the operations of one protocol.
+// Set holds the operations of one protocol.
 type Set = operation.Set[Execution, Reply]
 
-// Decoder decodes the arguments of one Set. Clone a name from it before you store it.
+// Decoder decodes the arguments of the operations in one Set. Clone a decoded name before you store
+// it.
 type Decoder = operation.Decoder[Execution, Reply]
 
 // RedisBit is set in the first byte of an encoded operation that follows the rules of Redis.
@@ -47,7 +54,7 @@ func IsRedis(o *Operation) bool { return o.Kind&RedisBit != 0 }
 // KindOf returns the Reply.Kind of an operation, which is the same for both protocols.
 func KindOf(o *Operation) Kind { return Kind(o.Kind &^ RedisBit) }
 
-// Begin prepares for a command or a query.
+// Begin resets the execution for a new command or query.
 func (x *Execution) Begin(ctx *statemachine.Context) {
 	x.Editor.Begin(ctx)
 	x.Budget = Budget{allowance: ctx.Allowance, replyBytesLeft: MaxReplyBytes}
@@ -62,8 +69,8 @@ func (x *Execution) End() {
 	x.LongReply = nil
 }
 
-// Missing returns the code for a name under which an operation does not find its type: WrongType if
-// there is another, and otherwise nothing.
+// Missing returns the reply code for an operation that has not found an object of its type under
+// name. The code is WrongType if the name holds another type, and otherwise the argument nothing.
 func (x *Execution) Missing(name string, nothing Code) Code {
 	if x.Taken(name) {
 		return WrongType

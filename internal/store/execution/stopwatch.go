@@ -3,12 +3,13 @@ package execution
 // SlowMicros is the time above which an operation is reported to the Profiler.
 const SlowMicros = 10_000
 
-// Profiler supplies the clock that the store lacks, and receives its slow operations. No reply and
-// no state depends on it. It runs in the goroutine that applies the log, and must not block.
+// Profiler supplies a clock, which the store itself lacks, and receives reports of slow operations.
+// No reply and no state depends on it. It runs in the goroutine that applies the log, and must not
+// block.
 type Profiler interface {
 	// Micros returns a monotonic time in microseconds.
 	Micros() int64
-	// Slow receives a command, a query, or a step of either. It must not keep encoded.
+	// Slow receives a slow command or query, or a slow step within one. It must not retain encoded.
 	Slow(o *Operation, encoded []byte, micros int64)
 }
 
@@ -18,7 +19,7 @@ type Stopwatch struct {
 	reported int64 // the sum of all reported times
 }
 
-// Lap is the start of an operation. The zero value is that of an operation that is not timed.
+// Lap records the start of an operation. The zero value means that the operation is not timed.
 type Lap struct {
 	timed           bool
 	began, reported int64
@@ -32,7 +33,8 @@ func (w *Stopwatch) Start() Lap {
 	return Lap{true, w.Profiler.Micros(), w.reported}
 }
 
-// Stop reports an operation if it was slow even without the steps that have been reported.
+// Stop reports the operation to the Profiler if it was slow. The time of nested operations that
+// have already been reported does not count towards SlowMicros.
 func (w *Stopwatch) Stop(l Lap, o *Operation, encoded []byte) {
 	if l.timed {
 		w.stop(l, o, encoded)

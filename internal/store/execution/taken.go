@@ -5,17 +5,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Taken is what a Redis pop has removed from the store besides the values in its reply. If those
-// reach no client, the node needs it to put them back as they were.
+// Taken holds the metadata that a Redis pop has removed from the store along with the values in its
+// reply. If the values reach no client, the node needs it to put them back as they were.
 type Taken struct {
 	Expires uint64     // the key's deadline in log time; 0: it had none
-	Emptied bool       // the key had a deadline, and has ended with this pop
-	Jobs    []TakenJob // by ascending Index; a plain item has none
+	Emptied bool       // the key had a deadline, and this pop has removed its last element
+	Jobs    []TakenJob // sorted by Index; a plain item has no entry
 }
 
 // TakenJob describes an item that has been delayed or reserved before.
 type TakenJob struct {
-	Index      uint64 // among the items of the pop
+	Index      uint64 // the item's position among the popped items
 	Deliveries uint64
 	keyspace.Job
 }
@@ -23,14 +23,14 @@ type TakenJob struct {
 // IsZero reports whether the values alone are enough to put the items back.
 func (t *Taken) IsZero() bool { return t.Expires == 0 && !t.Emptied && len(t.Jobs) == 0 }
 
-// Record is its encoding.
+// Record encodes or decodes the metadata.
 func (t *Taken) Record(r *codec.Record) {
 	r.Uvarint(&t.Expires)
 	r.Bool(&t.Emptied)
 	codec.List(r, &t.Jobs)
 }
 
-// Bytes returns about the memory of the jobs. t may be nil.
+// Bytes estimates the memory that the jobs take. t may be nil.
 func (t *Taken) Bytes() (sum int) {
 	if t == nil {
 		return 0
@@ -41,12 +41,12 @@ func (t *Taken) Bytes() (sum int) {
 	return sum
 }
 
-// Record is its encoding.
+// Record encodes or decodes the job.
 func (j *TakenJob) Record(r *codec.Record) {
 	r.Uvarint(&j.Index)
 	r.Uvarint(&j.Deliveries)
 	j.Job.Record(r)
 }
 
-// Bytes returns about the memory of the job, which is more than its encoding.
+// Bytes estimates the memory that the job takes, which is more than the size of its encoding.
 func (j *TakenJob) Bytes() int { return 2*keyspace.TouchCost + len(j.Error) + len(j.Unique) }

@@ -1,15 +1,15 @@
 package execution
 
-// MaxKeptBytes is how much memory a reply may leave behind for the next one.
+// MaxKeptBytes limits the size of a buffer that is kept after a reply, for reuse by the next reply.
 const MaxKeptBytes = 64 << 10
 
-// maxKeptValues is how many values the next reply may find memory for.
+// maxKeptValues is the largest capacity of Values.All that Reset keeps for the next reply.
 const maxKeptValues = 1024
 
 // Values holds Reply.Values until the reply is encoded, in memory that is reused.
 type Values struct {
 	All    [][]byte
-	memory []byte // of the first values
+	memory []byte // one buffer for the values, up to MaxKeptBytes; the rest are allocated singly
 }
 
 // Add adds a copy of an item.
@@ -35,7 +35,7 @@ func (v *Values) OnlyCopy(value string) [][]byte {
 	return v.All
 }
 
-// Only returns a list with one value, which it does not copy, in place of all others.
+// Only replaces all values with a single value, which it does not copy, and returns the list.
 func (v *Values) Only(value []byte) [][]byte {
 	v.Reset()
 	v.All = append(v.All, value)
