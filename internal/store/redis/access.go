@@ -7,7 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// Access has the permissions of the caller's token. They apply to each command of a script.
+// Access holds the permissions of the caller's token. They apply to each command of a script.
 type Access struct {
 	Role   operation.Role
 	Prefix string

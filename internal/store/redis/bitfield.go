@@ -23,7 +23,8 @@ var bitOperations = SinceVersion(api.TypesSince,
 	DeclareRead(kindReadBits, "readBits", readBits),
 )
 
-// BitField is an integer within a string, most significant bit first, and what to do with it.
+// BitField is one subcommand of BITFIELD: the position of an integer within a string, and an action
+// on it. The integer is stored with its most significant bit first.
 type BitField struct {
 	Offset   uint64 // in bits
 	Operand  int64
@@ -33,30 +34,31 @@ type BitField struct {
 	Overflow BitOverflow
 }
 
-// BitAction is what happens to a BitField.
+// BitAction selects whether a BitField is read, set or incremented.
 type BitAction uint8
 
-// The actions. IncrBits returns the new number, and the others the old one.
+// The values of BitAction. IncrBits returns the new number, and the others return the old number.
 const (
 	GetBits BitAction = iota
 	SetBits
 	IncrBits
 )
 
-// BitOverflow is what happens to a number that its BitField cannot hold.
+// BitOverflow selects how a number is treated that does not fit into its BitField.
 type BitOverflow uint8
 
-// The number loses its upper bits, becomes the nearest that fits, or is not stored.
+// On overflow, WrapBits drops the upper bits, SaturateBits stores the nearest number that fits, and
+// FailBits stores nothing.
 const (
 	WrapBits BitOverflow = iota
 	SaturateBits
 	FailBits
 )
 
-// MaxBitOffset is the last bit of Redis's longest string.
+// MaxBitOffset is the offset of the last bit in the longest string that Redis allows.
 const MaxBitOffset = 1<<32 - 1
 
-// Record is its encoding.
+// Record encodes or decodes the bit field.
 func (c *BitField) Record(r *codec.Record) {
 	r.Uvarint(&c.Offset)
 	r.Varint(&c.Operand)
@@ -71,7 +73,7 @@ func (c *BitField) Valid() bool {
 	return c.Offset <= MaxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
 }
 
-// wrap returns the number that the lowest bits of n stand for.
+// wrap truncates n to the width of the field, and extends the sign if the field is signed.
 func (c *BitField) wrap(n int64) int64 {
 	unused := 64 - c.Bits
 	if c.Signed {
@@ -80,7 +82,7 @@ func (c *BitField) wrap(n int64) int64 {
 	return int64(uint64(n) << unused >> unused)
 }
 
-// load returns the number in a value, which counts as followed by zeros.
+// load reads the field's number from value. Bits beyond the end of value count as zeros.
 func (c *BitField) load(value []byte) (n int64) {
 	for at := c.Offset; at < c.Offset+uint64(c.Bits); at++ {
 		if n <<= 1; at/8 < uint64(len(value)) {
@@ -97,7 +99,8 @@ func (c *BitField) store(value []byte, n int64) {
 	}
 }
 
-// next returns the number that replaces old, and false if there is none.
+// next returns the number that the action stores in place of old. ok is false if the number
+// overflows and the field's Overflow is FailBits.
 func (c *BitField) next(old int64) (n int64, ok bool) {
 	if c.Action == SetBits {
 		old = 0
@@ -132,23 +135,24 @@ func (c *BitField) apply(value []byte) string {
 	return strconv.FormatInt(result, 10)
 }
 
-// EditBits applies actions to the value of a key in order. It first creates the key, or pads it
-// with zeros, to hold all fields that it may write. Reply.Values has the result of each action.
+// EditBits applies actions to the value of a key in order. It first creates the key, or pads its
+// value with zeros, so that the value covers all fields that may be written. Reply.Values has the
+// result of each action.
 type EditBits struct {
 	Name    string
 	Actions []BitField
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *EditBits) Record(r *codec.Record) {
 	r.String(&c.Name)
 	codec.List(r, &c.Actions)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *EditBits) Fields() []operation.Field { return onlyName(&c.Name) }
 
-// Length returns the bytes that a value needs for the writes.
+// Length returns the length in bytes that a value needs to cover all fields that are written.
 func (c *EditBits) Length() (length uint64) {
 	for _, f := range c.Actions {
 		if f.Action != GetBits {
@@ -177,8 +181,8 @@ func (c *EditBits) apply(x *Execution, value []byte) Reply {
 	return c.run(x, func(f BitField) string { return f.apply(value) })
 }
 
-// patchBits is editBits for a long value. Each action works on a copy of its own few bytes, so
-// nothing changes unless all succeed.
+// patchBits does the work of editBits for a long value, which is patched instead of replaced. Each
+// action works on a copy of the few bytes of its field, so nothing changes unless all succeed.
 func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply {
 	written := map[int]byte{}
 	var patches []keyspace.Patch
@@ -218,7 +222,8 @@ func patchBits(x *Execution, o *keyspace.Object, c *EditBits, length int) Reply 
 	return r
 }
 
-// editBits works on a copy, because snapshots and watchers share the stored value.
+// editBits executes EditBits. It works on a copy of the value, because snapshots and watchers share
+// the stored value.
 func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
 	o, code := StringToChange(x, c.Name)
 	length := max(c.Length(), o.Size)
@@ -241,7 +246,7 @@ func editBits(x *Execution, ctx *statemachine.Context, c EditBits) Reply {
 	return r
 }
 
-// ReadBits is an EditBits with no other action than GetBits, as a read.
+// ReadBits is the read-only form of EditBits. All its actions must be GetBits.
 type ReadBits struct{ EditBits }
 
 func readBits(x *Execution, _ *statemachine.Context, q ReadBits) Reply {
@@ -258,8 +263,6 @@ func readBits(x *Execution, _ *statemachine.Context, q ReadBits) Reply {
 // ErrManyFields is the reply to a BITFIELD with too many subcommands.
 var ErrManyFields = ReplyError(
 	fmt.Sprintf("ERR one command may have at most %d bit fields", MaxMembers))
-
-// This file has the commands that take a string as an array of bits, the most significant first.
 
 // ErrBitOffset is the reply to an invalid bit offset.
 const ErrBitOffset ReplyError = "ERR bit offset is not an integer or out of range"

@@ -19,8 +19,8 @@ const (
 	kindDeleteObject execution.Kind = 109
 )
 
-// Routed has the operations that have an HTTP route and no command. With them the page shows every
-// type in every database, as Redis clients see it.
+// Routed holds the operations that have an HTTP route but no Redis command. The web page uses them
+// to show objects of every type in every database, as Redis clients see them.
 var Routed = SinceVersion(api.DatabasesSince,
 	operation.Read(byte(kindListObjects)|execution.RedisBit, listObjects,
 		ListObjects{native.ListStacks{Limit: PageRows}}, withRedisTraits(operation.Description{
@@ -50,9 +50,9 @@ var Routed = SinceVersion(api.DatabasesSince,
 // Bounds of ListObjects and ReadObject.
 const (
 	PageRows           = 100  // the default and the maximum of Limit
-	MemberPreviewBytes = 4096 // of each member and each value
+	MemberPreviewBytes = 4096 // the maximum length of each member and each value in a preview
 
-	maxSkippedNames = 10_000 // that are empty or have expired; the page then ends early
+	maxSkippedNames = 10_000 // a page ends early after skipping this many empty or expired names
 )
 
 func limitField(limit *uint64) operation.Field {
@@ -62,11 +62,11 @@ func limitField(limit *uint64) operation.Field {
 
 func pageRows(limit uint64) int { return int(min(max(limit, 1), PageRows)) }
 
-// ListObjects asks for a page of names. The Number of each row is its keyspace.Type. Reply.Size has
-// a bit for each database in which a name has the prefix.
+// ListObjects asks for a page of names. The Number of each row is its keyspace.Type. Reply.Size is
+// a bit set of the databases that hold a name with the prefix.
 type ListObjects struct{ native.ListStacks }
 
-// Fields returns its parameters.
+// Fields returns the parameters of the operation's HTTP route.
 func (q *ListObjects) Fields() []operation.Field {
 	fields := q.ListStacks.Fields()
 	fields[len(fields)-1] = limitField(&q.Limit)
@@ -106,22 +106,23 @@ func databasesWith(x *Execution, prefix string) (set uint64) {
 	return set
 }
 
-// ReadObject asks for the type of a name (Page.Of), its size, and its members from an offset on. A
-// row has a field and its value, a member and its score, the ID of an entry and its fields, the
-// index of an item and the item, or only a string's value. Its Number is 1 if it is truncated.
+// ReadObject asks for the type of a name (Page.Of), its size, and its members from Offset on.
+// Depending on the type, a row's Name and Value hold a field and its value, a member and its score,
+// a stream entry's ID and its fields, or an item's index and the item. The row of a string has only
+// a Value. A row's Number is 1 if the row is truncated.
 type ReadObject struct {
 	Name          string
 	Offset, Limit uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (q *ReadObject) Record(r *codec.Record) {
 	r.String(&q.Name)
 	r.Uvarint(&q.Offset)
 	r.Uvarint(&q.Limit)
 }
 
-// Fields returns its parameters.
+// Fields returns the parameters of the operation's HTTP route.
 func (q *ReadObject) Fields() []operation.Field {
 	return append(onlyName(&q.Name), limitField(&q.Limit), operation.Field{
 		Name: "offset", In: operation.Query, Value: &q.Offset, About: "How many members to skip.",
@@ -153,7 +154,8 @@ func readObject(x *Execution, _ *statemachine.Context, q ReadObject) Reply {
 	return Reply{Size: o.Size, Page: p}
 }
 
-// beginning returns a byte more than a preview has, at most.
+// beginning cuts text to one byte more than a preview holds, so that a caller can still detect that
+// the text is too long.
 func beginning[T string | []byte](text T) T { return text[:min(len(text), MemberPreviewBytes+1)] }
 
 func previewMember(member, value string) (row execution.Row) {
@@ -167,7 +169,7 @@ func previewMember(member, value string) (row execution.Row) {
 	return row
 }
 
-// formatMember returns a stored member and its value as people read them.
+// formatMember converts a stored member and its value to a human-readable form.
 func formatMember(of keyspace.Type, member, value string) (string, string) {
 	switch of {
 	case keyspace.SortedSet:

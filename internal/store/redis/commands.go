@@ -6,36 +6,37 @@ import (
 	"github.com/drystone-store/drystone/internal/base/resp"
 )
 
-// Command is a row of a table of commands. It has Plan or Subcommands, unless a connection runs it
-// in a way of its own.
+// Command declares one Redis command, as a row of a Table. It has either a Plan or Subcommands,
+// unless the connection executes the command itself.
 type Command struct {
-	Name  string // in lower case; that of a subcommand is "parent|name"
-	Arity int    // the number of arguments with the name; if negative, the minimum
+	Name  string // in lower case; a subcommand is named "parent|name"
+	Arity int    // the number of arguments, counting the name; -n means at least n
 	Flags Flags
 	Keys  KeyPositions
 
 	Plan        PlanFunc
 	Subcommands []*Command
 
-	// Since is the cluster version below which scripts take the command for unknown. It is 0 for the
-	// commands that scripts have always had.
+	// Since is the first cluster version in which scripts can call the command. Before it, they treat
+	// the command as unknown. It is 0 for the commands that scripts have always had.
 	Since uint64
 	// HasHandler is set if the command parses its arguments when it is executed, not in its plan.
 	HasHandler bool
 	findKeys   KeyFinder // may be nil
 }
 
-// KeyFinder returns the keys that KeyPositions cannot describe. It gets the arguments after the
-// command's name, of which only the number has been checked.
+// KeyFinder returns the keys that KeyPositions cannot describe. It receives the arguments after the
+// command's name. Their number has been checked, but their content has not.
 type KeyFinder func(a [][]byte) [][]byte
 
-// WithKeys gives a row more keys than those at its positions.
+// WithKeys sets the function that finds the command's keys beyond those in c.Keys. It returns c.
 func (c *Command) WithKeys(find KeyFinder) *Command {
 	c.findKeys = find
 	return c
 }
 
-// CountedKeys finds the keys that follow their number, which is at an index.
+// CountedKeys returns a KeyFinder for arguments of the form "numkeys key [key ...]". index is the
+// position of numkeys among the arguments after the command's name.
 func CountedKeys(index int) KeyFinder {
 	return func(a [][]byte) [][]byte {
 		count, ok := ParseInteger(a[index])
@@ -46,13 +47,15 @@ func CountedKeys(index int) KeyFinder {
 	}
 }
 
-// FromVersion hides a planned command from scripts before a cluster version.
+// FromVersion sets c.Since, which hides the command from scripts before that cluster version. It
+// returns c.
 func (c *Command) FromVersion(version uint64) *Command {
 	c.Since = version
 	return c
 }
 
-// PlanFunc turns the arguments of a command, with its name, into a plan. It must not keep them.
+// PlanFunc turns the arguments of a command, starting with its name, into a plan. It must not
+// retain the arguments.
 type PlanFunc = func(*Plan, [][]byte)
 
 // Flags describe a command.
@@ -74,8 +77,8 @@ var flagNames = []string{"readonly", "write", "blocking", "no_auth", "no_multi",
 // AllKeys is the KeyPositions of a command whose arguments are all keys.
 var AllKeys = KeyPositions{1, -1, 1}
 
-// KeyPositions says which arguments are keys: from first to last, which counts from the end if it
-// is negative.
+// KeyPositions describes which arguments are keys: every Step-th one from First to Last. The
+// command's name has position 0, and a negative Last counts from the end.
 type KeyPositions struct{ First, Last, Step int64 }
 
 var (
@@ -86,13 +89,13 @@ var (
 	KeyPairs   = KeyPositions{1, -1, 2}
 )
 
-// Row returns the row of a command with a plan.
+// Row returns the declaration of a command that has a plan.
 func Row(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Command {
 	return &Command{Name: name, Arity: arity, Flags: f, Keys: keys, Plan: plan}
 }
 
-// Container returns a command that has only subcommands.
-// It exists from the version of the first on.
+// Container returns a command that has only subcommands. It takes its Since from the first
+// subcommand.
 func Container(name string, subcommands ...*Command) *Command {
 	return &Command{Name: name, Arity: -2, Subcommands: subcommands, Since: subcommands[0].Since}
 }
@@ -100,7 +103,7 @@ func Container(name string, subcommands ...*Command) *Command {
 // Table finds commands by their names.
 type Table map[string]*Command
 
-// NewTable returns the table of some commands.
+// NewTable returns a table that holds the commands.
 func NewTable(commands []*Command) Table {
 	t := Table{}
 	for _, cmd := range commands {
@@ -112,7 +115,7 @@ func NewTable(commands []*Command) Table {
 // maxNameBytes is more than the length of any command's name.
 const maxNameBytes = 16
 
-// Named returns the command with a name in any case, or nil.
+// Named returns the command with the given name, ignoring case, or nil.
 func (t Table) Named(name []byte) *Command {
 	var lowered [maxNameBytes]byte
 	if len(name) > len(lowered) {
@@ -124,7 +127,8 @@ func (t Table) Named(name []byte) *Command {
 	return t[string(lowered[:len(name)])]
 }
 
-// LookUp returns the command or subcommand that arguments begin with, if their number is right.
+// LookUp returns the command or subcommand that the arguments a begin with. It returns an error if
+// the command is unknown or the number of arguments is wrong.
 func (t Table) LookUp(a [][]byte) (*Command, error) {
 	cmd := t.Named(a[0])
 	if cmd == nil {
@@ -141,7 +145,7 @@ func (t Table) LookUp(a [][]byte) (*Command, error) {
 	return cmd, nil
 }
 
-// KeysOf returns the keys in a command with its arguments, for COMMAND GETKEYS.
+// KeysOf returns the keys in a, which holds a command's name and arguments, for COMMAND GETKEYS.
 func (t Table) KeysOf(a [][]byte) ([]string, error) {
 	cmd := t.Named(a[0])
 	if cmd != nil && cmd.Subcommands != nil && len(a) > 1 {
@@ -162,7 +166,7 @@ func (t Table) KeysOf(a [][]byte) ([]string, error) {
 	return cmd.KeysIn(a), nil
 }
 
-// Takes reports whether the command may have so many arguments, with its name.
+// Takes reports whether the command accepts count arguments, counting its name.
 func (c *Command) Takes(count int) bool {
 	return count == c.Arity || c.Arity <= 0 && count >= -c.Arity
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// The kind 105 marks the database of an operation; see operation.AppendDatabase.
+// Kind 105 is reserved for the prefix that selects an operation's database; see
+// operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
-// DatabaseOperations has the operations on all databases at once.
+// DatabaseOperations holds the operations that act on all databases at once.
 var DatabaseOperations = SinceVersion(api.DatabasesSince,
 	DeclareWrite(kindFlushAll, "flushAll", flushAll, FreesSpace|AdminOnly),
 )
 
-// ParseDatabase returns the argument of SELECT as a database, or why it is none.
+// ParseDatabase parses the argument of SELECT as the number of a database.
 func ParseDatabase(argument []byte) (int, error) {
 	switch n, isInteger := ParseInteger(argument); {
 	case !isInteger:
@@ -34,7 +35,8 @@ func ParseDatabase(argument []byte) (int, error) {
 // FlushAll is a Flush of every database.
 type FlushAll struct{ Flush }
 
-// allDatabasesCost is the cost of a visit to every database. It bounds those of one transaction.
+// allDatabasesCost is the cost of visiting every database. Charging it limits how many such
+// commands one transaction can run.
 const allDatabasesCost = operation.Databases << 11
 
 func flushAll(x *Execution, _ *statemachine.Context, _ FlushAll) Reply {

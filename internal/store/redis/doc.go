@@ -14,6 +14,19 @@
 //   - scripting runs Lua scripts, which call the commands of planned and handlers.
 //   - dispatch joins all their tables, and executes transactions and pipelines.
 //
+// # Terms
+//
+//   - An operation is declared by the struct of its arguments, such as Trim. The comment on that
+//     struct describes the operation and its Reply. "The code" is Reply.Code.
+//   - A name is what Redis calls a key, and holds an object of any type. The keyspace's type Key is
+//     a Redis string, and its type Stack is a Redis list.
+//   - A member is an element of a keyspace.Dict: a field of a hash, a member of a set or a sorted
+//     set, or an entry of a stream. Its rank is its position in the object.
+//   - A packed object is a small Dict whose members are stored in one slice instead of in trees.
+//   - To charge or pay is to count work or memory against the request's execution.Budget. A step in
+//     a price is the unit of that work, and is unrelated to the steps of a plan.
+//   - A trial is the first attempt at a request, with low limits (trial.go).
+//
 // # Costs
 //
 // In general, a Redis command takes time in proportion to the data that it touches:

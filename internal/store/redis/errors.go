@@ -26,7 +26,8 @@ const (
 	ErrNoSuchKey = "ERR no such key"
 )
 
-// StoreErrors has the text for each code of the store that is an error in every command.
+// StoreErrors maps a reply code to its error message, for the codes that are errors in every
+// command. The other entries are empty.
 var StoreErrors = [math.MaxUint8 + 1]string{
 	execution.WrongType:  ErrWrongType,
 	execution.TooLarge:   "ERR string exceeds maximum allowed size (max-value-bytes)",
@@ -60,7 +61,8 @@ func Excerpt(argument []byte) string {
 	return string(argument[:min(len(argument), maxExcerptBytes)])
 }
 
-// Lowered returns a word in lower case. It cuts a text that is too long to be a word or a pattern.
+// Lowered returns an argument in lower case. It first cuts the argument to maxExcerptBytes, because
+// a longer one is too long to be a keyword or a pattern of keywords.
 func Lowered(argument []byte) string { return strings.ToLower(Excerpt(argument)) }
 
 func unknownCommand(name []byte, arguments [][]byte) error {

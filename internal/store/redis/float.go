@@ -9,24 +9,25 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// Redis adds floats as the long double of x86, and prints 17 decimals. Exact arithmetic gives the
-// same results here, on every processor.
+// Redis adds floats as x86 long doubles, and prints 17 decimals. Package big, set to the same
+// precision, gives the same results here on every processor.
 const (
-	floatBits     = 64    // of the mantissa
-	maxExponent   = 16384 // binary
+	floatBits     = 64    // the precision of the mantissa
+	maxExponent   = 16384 // the largest binary exponent
 	floatDecimals = 17
 	maxFloatBytes = 5120
 	maxTenPower   = 5000
-	// A number below 2 to this power prints as 0. Package big would compute all of its digits first.
+	// A number whose binary exponent is below minPrintedExponent prints as 0. AddFloats skips
+	// formatting it, because package big would first compute all of its digits.
 	minPrintedExponent = -64
 
-	// What an addition adds to the cost of a command: a fixed part, and one for each digit, zeros
-	// included.
+	// An addition costs floatCost, plus digitCost for each digit of its operands. The zeros that an
+	// exponent stands for count as digits.
 	floatCost, digitCost = 1024, 64
 )
 
 // AddFloats returns the sum of two decimal numbers and the cost of computing it. The code is
-// NotANumber if one is no number, and Overflow if the sum is not finite.
+// NotANumber if a or b is not a valid number, and Overflow if the sum is not finite.
 func AddFloats(a, b []byte) (sum []byte, cost int, code execution.Code) {
 	x, xDigits := ParseFloat(a)
 	y, yDigits := ParseFloat(b)
@@ -46,7 +47,8 @@ func AddFloats(a, b []byte) (sum []byte, cost int, code execution.Code) {
 	return sum, cost, execution.OK
 }
 
-// ParseFloat returns a number, or nil, and how many digits it has when it is written out.
+// ParseFloat parses a decimal number. f is nil if text is not a valid number. digits estimates the
+// number's length when it is written out without an exponent.
 func ParseFloat(text []byte) (f *big.Float, digits int) {
 	if len(text) >= maxFloatBytes {
 		return nil, 0
@@ -83,7 +85,8 @@ func cutSign(text string) (sign, rest string) {
 	return "", text
 }
 
-// cutExponent splits a number before its exponent, if it has one. That may have five digits.
+// cutExponent splits text into a number and its decimal exponent, which is 0 if there is none. ok
+// is false if the exponent is invalid or has more than five digits.
 func cutExponent(text string) (number string, power int, ok bool) {
 	at := strings.IndexAny(text, "eE")
 	if at < 0 {

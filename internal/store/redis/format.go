@@ -28,7 +28,7 @@ type ReplyWriter interface {
 	Map(pairs int)
 }
 
-// Replies is where a Formatter gets the replies to the steps of a command.
+// Replies supplies a Formatter with the replies to the steps of a command.
 type Replies interface {
 	// Left returns how many steps of the command have a reply that Next has not returned yet.
 	Left() int
@@ -67,8 +67,9 @@ func (f *Formatter) Next() (r *Reply) {
 // Left returns how many replies Next has not returned yet.
 func (f *Formatter) Left() int { return f.Replies.Left() }
 
-// ChargeElements must precede a format's first write if the format will call Each. A script pays
-// for all elements before it pays for any Lua value, and that order decides which limit it reaches.
+// ChargeElements charges for the elements of the last reply. A Format that will call Each must call
+// it before its first write. A script pays for all elements before it pays for any Lua value, and
+// that order decides which limit the script reaches.
 func (f *Formatter) ChargeElements() { f.Replies.ChargeElements() }
 
 // Each writes the elements of the last reply.
@@ -101,7 +102,7 @@ func (f *Formatter) Skip() {
 	}
 }
 
-// Now returns the log time and the Unix time of a read, in ms.
+// Now returns the log time and the Unix time, in ms, of the read that returned o.
 func (f *Formatter) Now(o *execution.ObjectInfo) (logTime, unix int64) {
 	logTime = int64(max(o.LogTime, f.Replies.LogTime()))
 	if start := f.Replies.Calendar(); start > 0 {

@@ -2,22 +2,25 @@ package redis
 
 import "bytes"
 
-// MaxPatternBytes bounds the pattern of a Scan. With the bound on names, it bounds one match.
+// MaxPatternBytes limits the length of a Scan's pattern. Together with the limit on the length of
+// names, it bounds the time of one match.
 const MaxPatternBytes = 2048
 
-// maxMatchSteps is enough for any pattern and any name, but not for a longer text.
+// maxMatchSteps is enough to match any pattern against any name. It may not be enough for a string
+// that is longer than a name can be.
 const maxMatchSteps = 8 << 20
 
-// matchGlob reports whether a name matches a pattern of Redis, and how many steps that took. In the
-// pattern, * stands for any bytes, ? for one, [a-z] and [^a-z] for one of a class, and a backslash
-// quotes the next byte. Only the last * is ever tried again, so the time is at most quadratic.
-// Above maxSteps there is no result.
+// matchGlob reports whether name matches a Redis glob pattern, and how many steps the match took.
+// In the pattern, * matches any bytes, ? matches one byte, [a-z] and [^a-z] match one byte of a
+// class, and a backslash quotes the next byte. The search backtracks only to the last *, so its
+// time is at most quadratic. If steps exceeds maxSteps, the search may have given up, and the
+// caller must ignore matches.
 func matchGlob(pattern []byte, name string, maxSteps int) (matches bool, steps int) {
 	if len(pattern) > MaxPatternBytes {
 		return false, 0
 	}
 	p, n := 0, 0
-	afterStar, starTo := -1, 0 // where the pattern and the name go on after the last *
+	afterStar, starTo := -1, 0 // where to resume in the pattern and the name after the last *
 	for n < len(name) {
 		length, ok := 1, false
 		if p < len(pattern) && pattern[p] == '*' {
@@ -81,7 +84,8 @@ func matchByte(pattern []byte, b byte) (length int, ok bool) {
 	return min(i+1, len(pattern)), ok != negated
 }
 
-// literalPrefix returns the bytes that every name which matches a pattern begins with.
+// literalPrefix returns the part of a pattern before its first special character. Every matching
+// name begins with it.
 func literalPrefix(pattern []byte) string {
 	if i := bytes.IndexAny(pattern, `*?[\`); i >= 0 {
 		pattern = pattern[:i]

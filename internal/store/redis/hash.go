@@ -30,14 +30,14 @@ type SetMembers struct {
 	IfAbsent bool     // a member that exists keeps its value
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *SetMembers) Record(r *codec.Record) {
 	c.Typed.Record(r)
 	r.Values(&c.Elements)
 	r.Bool(&c.IfAbsent)
 }
 
-// IsHashValue reports whether the element with an index is the value of a field.
+// IsHashValue reports whether c.Elements[index] is the value of a hash's field.
 func (c *SetMembers) IsHashValue(index int) bool { return c.Type == keyspace.Hash && index%2 == 1 }
 
 // tooLong reports whether an element exceeds its limit.
@@ -89,13 +89,14 @@ func setMembers(x *Execution, ctx *statemachine.Context, c SetMembers) (r Reply)
 	return Reply{Size: uint64(d.Len() - before)}
 }
 
-// ListMembers asks for all members, for all their values, or for both in turn.
+// ListMembers asks for all members, for all their values, or for both, with each member followed by
+// its value.
 type ListMembers struct {
 	Typed
 	Members, Values bool
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *ListMembers) Record(r *codec.Record) {
 	c.Typed.Record(r)
 	r.Bool(&c.Members)
@@ -128,7 +129,7 @@ type IncrField struct {
 	Float       bool // otherwise both numbers must be integers
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *IncrField) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.String(&c.Field)
@@ -136,7 +137,7 @@ func (c *IncrField) Record(r *codec.Record) {
 	r.Bool(&c.Float)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *IncrField) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func incrField(x *Execution, ctx *statemachine.Context, c IncrField) Reply {

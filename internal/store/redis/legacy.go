@@ -45,7 +45,8 @@ func rebuildWithout(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	return execution.OK
 }
 
-// mayTakeV5 is mayTake up to cluster version 5, where only a script pays extra for moving an item.
+// mayTakeV5 replaces mayTake up to cluster version 5, where only a script pays extra for moving an
+// item.
 func mayTakeV5(x *Execution, k *keyspace.List, end keyspace.End, count uint64) bool {
 	itemCost := keyspace.TouchCost
 	if x.InScript {
@@ -54,8 +55,8 @@ func mayTakeV5(x *Execution, k *keyspace.List, end keyspace.End, count uint64) b
 	return chargeItems(x, k, end, count, itemCost)
 }
 
-// emitEntriesV5 is emitEntries up to cluster version 5, where a script does not pay for decoding an
-// entry, and every limit is reported as ResultsTooLarge.
+// emitEntriesV5 replaces emitEntries up to cluster version 5, where a script does not pay for
+// decoding an entry, and every limit is reported as ResultsTooLarge.
 func emitEntriesV5(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool) execution.Code {
 	emit := func(id, entry string) bool {
 		return x.ChargeWork(execution.Cost, len(entry)) && x.EmitJoined(r, id, entry)

@@ -10,10 +10,10 @@ import (
 
 // The prices of an item from cluster version api.RefusalsSince on.
 const (
-	comparedCost  = 8 // in a search, besides its bytes if the lengths are equal
+	comparedCost  = 8 // per item that a search visits, plus its bytes if the lengths are equal
 	bulkMoveSteps = 2 // in place of MoveSteps; see keyspace.Editor.EditsInBulk
 
-	maxUnpaidCost = 4096 // a search pays for many items at once
+	maxUnpaidCost = 4096 // a search adds up this much cost before it charges the budget
 )
 
 // mayTake charges for moving or removing count items at an end of a list, and reports whether the
@@ -49,7 +49,8 @@ func chargeItems(
 	return true
 }
 
-// edit makes a change, whose Skip counts from the top, from the nearer end.
+// edit charges for the change c, and applies it to k. c.Skip must count from the top, but edit
+// works from the end of the list that is nearer to the change.
 func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	if below := k.Size() - c.Skip - c.Count; below < c.Skip {
 		c.End, c.Skip = keyspace.Bottom, below
@@ -65,20 +66,20 @@ func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	return Reply{Size: k.Size()}
 }
 
-// Trim deletes all items but those from one index to another, both included.
+// Trim keeps the items from index Start to index Stop, both included, and deletes all others.
 type Trim struct {
 	Stack       string
 	Start, Stop int64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Trim) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Varint(&c.Start)
 	r.Varint(&c.Stop)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *Trim) Fields() []operation.Field { return onlyName(&c.Stack) }
 
 func trim(x *Execution, _ *statemachine.Context, c Trim) Reply {
@@ -113,7 +114,7 @@ type Remove struct {
 	Count uint64       // how many to delete at most; 0: all
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Remove) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Bytes(&c.Value)
@@ -121,11 +122,12 @@ func (c *Remove) Record(r *codec.Record) {
 	r.Uvarint(&c.Count)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *Remove) Fields() []operation.Field { return onlyName(&c.Stack) }
 
-// search returns the offsets, from an end, of the first and last of at most count items that equal
-// a value, and how many there are. A count of 0 stands for all.
+// search looks for up to count items that equal value, starting at an end of k. A count of 0 means
+// all. It returns the offsets of the first and the last match from that end, and the number of
+// matches.
 func search(x *Execution, k *keyspace.List, end keyspace.End, value []byte, count uint64) (
 	first, last, matches uint64, code execution.Code,
 ) {
@@ -190,14 +192,14 @@ type SetItem struct {
 	Value []byte
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *SetItem) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Varint(&c.Index)
 	r.Bytes(&c.Value)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *SetItem) Fields() []operation.Field { return onlyName(&c.Stack) }
 
 func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
@@ -217,7 +219,8 @@ func setItem(x *Execution, ctx *statemachine.Context, c SetItem) Reply {
 	return edit(x, k, keyspace.Edit{Skip: offset, Count: 1, Value: c.Value, Insert: true})
 }
 
-// setInPlace replaces the item above so many others in a list without slots.
+// setInPlace replaces one item of k without moving the others. height is the number of items below
+// that item. k must have no return slots.
 func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Reply {
 	if !x.ChargeWork(execution.Cost, keyspace.TouchCost+len(k.Above(height))+len(item)) ||
 		!chargeJobRewrite(x, k) ||
@@ -230,15 +233,15 @@ func setInPlace(x *Execution, k *keyspace.List, height uint64, item string) Repl
 	return Reply{Size: k.Size()}
 }
 
-// Insert adds an item beside the topmost one that equals Pivot. If there is none, the code is
-// OutOfRange.
+// Insert adds an item above or below the topmost item that equals Pivot. If no item equals Pivot,
+// the code is OutOfRange.
 type Insert struct {
 	Stack        string
 	Pivot, Value []byte
 	Below        bool
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Insert) Record(r *codec.Record) {
 	r.String(&c.Stack)
 	r.Bytes(&c.Pivot)
@@ -246,7 +249,7 @@ func (c *Insert) Record(r *codec.Record) {
 	r.Bool(&c.Below)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *Insert) Fields() []operation.Field { return onlyName(&c.Stack) }
 
 func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
@@ -267,7 +270,8 @@ func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
 	}
 	r := edit(x, k, keyspace.Edit{Skip: offset, Value: c.Value, Insert: true})
 	if r.Code == execution.OK && x.Rules.InsertOffers {
-		x.Offer(k.Name(), 1) // the list was not empty, but its items may have woken too few requests
+		// The list was not empty, but its items may have woken too few blocked requests.
+		x.Offer(k.Name(), 1)
 	}
 	return r
 }

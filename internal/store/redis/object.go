@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// LookUp returns what a name stands for under Redis's rules: an object without items has the Type
-// 0, and no deadline.
+// LookUp returns the object with a name, as Redis commands see it: an empty object counts as
+// absent, so it has the Type 0 and no deadline.
 func LookUp(x *Execution, name string) (o keyspace.Object) {
 	if o = x.Find(name); o.Empty {
 		o.Type, o.Expires = 0, 0
@@ -21,8 +21,9 @@ func LookUp(x *Execution, name string) (o keyspace.Object) {
 // IsString reports whether Redis commands treat an object as a string.
 func IsString(o *keyspace.Object) bool { return o.Type.Class() == "string" }
 
-// FindList returns the list of a stack, and OK if it has items. With NoSuchStack, the list may be
-// an empty one, or nil.
+// FindList returns the list of the named stack. The code is OK if the list has items, WrongType if
+// the name holds another type, and otherwise NoSuchStack. With NoSuchStack, the list is empty or
+// nil.
 func FindList(x *Execution, name string) (*keyspace.List, execution.Code) {
 	k, found := x.Stack(name)
 	switch {
@@ -34,7 +35,7 @@ func FindList(x *Execution, name string) (*keyspace.List, execution.Code) {
 	return k, execution.OK
 }
 
-// listToChange is like list, for a write.
+// listToChange is like FindList, for a write. It also rejects an invalid name.
 func listToChange(x *Execution, name string) (*keyspace.List, execution.Code) {
 	if !keyspace.ValidName(name) {
 		return nil, execution.BadRequest
@@ -42,7 +43,8 @@ func listToChange(x *Execution, name string) (*keyspace.List, execution.Code) {
 	return FindList(x, name)
 }
 
-// StringToChange looks up a name for a write that reads its key, or creates it if it is absent.
+// StringToChange looks up a name for a write that reads the string's old value, or creates the
+// string if the name is absent. The code is OK if the write may go ahead.
 func StringToChange(x *Execution, name string) (keyspace.Object, execution.Code) {
 	o := LookUp(x, name)
 	switch {
@@ -54,18 +56,19 @@ func StringToChange(x *Execution, name string) (keyspace.Object, execution.Code)
 	return o, execution.OK
 }
 
-// HasHidden reports whether a stack has reserved or delayed items. k may be nil.
+// HasHidden reports whether a stack has reserved or delayed items, which Redis commands do not see.
+// k may be nil.
 func HasHidden(x *Execution, k *keyspace.List) bool {
 	return k != nil && (k.Delayed() > 0 || x.Reserved(k.Name()) > 0)
 }
 
-// Expiry is how a command sets the deadline of a name.
+// Expiry describes how a command sets the deadline of a name.
 type Expiry struct {
 	Mode ExpiryMode
 	Ms   int64
 }
 
-// ExpiryMode is the meaning of an Expiry.
+// ExpiryMode selects how Expiry.Ms is interpreted.
 type ExpiryMode uint8
 
 // The modes of an Expiry. A deadline that has passed deletes the name.
@@ -73,16 +76,17 @@ const (
 	Never     ExpiryMode = iota
 	Unchanged            // the name keeps its deadline
 	After                // Ms from now
-	At                   // the Unix time Ms, by statemachine.Context.Now
+	At                   // at the Unix time Ms, measured against statemachine.Context.Now
 )
 
-// Record is its encoding.
+// Record encodes or decodes the expiry.
 func (e *Expiry) Record(r *codec.Record) {
 	r.Byte((*byte)(&e.Mode))
 	r.Varint(&e.Ms)
 }
 
-// deadline returns the log time at which a name expires, 0 for never, and whether that has passed.
+// deadline returns the log time at which a name expires, or 0 for never, and whether that time has
+// passed. current is the name's present deadline.
 func (e Expiry) deadline(ctx *statemachine.Context, current uint64) (expires uint64, past bool) {
 	base := int64(0)
 	switch e.Mode {
@@ -100,18 +104,19 @@ func (e Expiry) deadline(ctx *statemachine.Context, current uint64) (expires uin
 	return ctx.LogTime + min(uint64(e.Ms-base), keyspace.LongestTTL), false
 }
 
-// NoFields is embedded in the arguments that only Redis has. HTTP has no route for them.
+// NoFields implements Fields for the arguments of operations that only Redis has. They have no HTTP
+// route, so they need no description of their inputs.
 type NoFields struct{}
 
 // Fields returns nothing.
 func (NoFields) Fields() []operation.Field { return nil }
 
-// onlyName returns the Fields of an argument of Redis with one name.
+// onlyName returns the Fields of a Redis operation that touches a single name.
 func onlyName(name *string) []operation.Field {
 	return []operation.Field{native.NameField(name)}
 }
 
-// NamesOf converts names that are encoded as values.
+// NamesOf converts names from byte slices to strings.
 func NamesOf(encoded [][]byte) []string {
 	names := make([]string, len(encoded))
 	for i, name := range encoded {

@@ -51,7 +51,7 @@ const (
 var TypeOperations = slices.Concat(sharedOperations, stringOperations, listOperations,
 	hashOperations, setOperations, bitOperations, dictOperations, sortedOperations, streamOperations)
 
-// dataOperations has the operations that a plan finds by the type of their argument.
+// dataOperations holds the operations that Plan.Step can look up by the Go type of their argument.
 var dataOperations = operation.NewSet(
 	slices.Concat(TypeOperations, NameOperations, PubsubOperations, DatabaseOperations)...)
 
@@ -65,7 +65,7 @@ var sharedOperations = []*execution.Operation{
 	DeclareWrite(native.KindDecide, "decide", decideString, ReturnsValues),
 }
 
-// trait is a bit that stands for a field of operation.Description.
+// trait is a bit set of an operation's properties. Each bit sets a field of operation.Description.
 type trait uint8
 
 const (

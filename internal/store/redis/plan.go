@@ -22,7 +22,8 @@ type Caller interface {
 	UnixMs() int64
 	// Seed returns a random seed, so that two reads of the same state make different random choices.
 	Seed() uint64
-	// NameOfCursor returns the name that a cursor of SCAN stands for, or "" to let the store find it.
+	// NameOfCursor returns the name at which a SCAN with this cursor continues. If it returns "", the
+	// store looks the name up itself.
 	NameOfCursor(cursor uint64) string
 }
 
@@ -90,7 +91,8 @@ func (p *Plan) StepOf(o *execution.Operation, argument any, f Format) {
 	}
 }
 
-// StoredValue checks an argument that will be stored, and returns it.
+// StoredValue returns an argument that will be stored as a value. It fails the plan if the argument
+// is too large.
 func (p *Plan) StoredValue(argument []byte) []byte {
 	p.Fail(p.Caller.CheckValue(len(argument)))
 	return argument
@@ -153,7 +155,8 @@ type ScriptCache interface {
 	Flush()
 }
 
-// The formats of a blocking move, such as BLMOVE. They differ in their reply after a timeout.
+// These are the formats of a blocking move, such as BLMOVE. They differ in their reply after a
+// timeout.
 var (
 	FormatBlockingMove  = newMoveFormat(ReplyWriter.NullArray)
 	formatWrongTypeMove = newMoveFormat(func(w ReplyWriter) { w.Error(ErrWrongType) })

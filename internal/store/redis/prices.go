@@ -34,11 +34,12 @@ const (
 	VisitSteps    = 10   // for each name that a scan visits; see also chargeVisit
 	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
-	turnSteps     = 600  // for each parked job that enters its list
+	turnSteps     = 600  // for each job that enters its list on a group turn; see chargeTurns
 
 	runsPerStep = 3 // one step pays for copying this many runs; see chargeNewRuns
 
-	// A tree with more than cachedMembers misses the CPU cache, so each change costs uncachedSteps.
+	// A tree with more than cachedMembers members does not fit into the CPU cache, so each change of
+	// it costs uncachedSteps extra.
 	cachedMembers = 4096
 	uncachedSteps = 30
 
@@ -46,10 +47,11 @@ const (
 	DrawBytes      = 48  // for each distinct random member, until the command ends
 	sourceBytes    = 160 // for each input of ZUNION, ZINTER or ZDIFF, until the command ends
 	SortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF holds for its reply
-	GroupCopyBytes = 384 // for a copied group or consumer, besides the price of a pending entry
+	GroupCopyBytes = 384 // for a copied consumer group or consumer, plus a pending entry's price
 )
 
-// SurchargeOf returns the steps that an operation takes in a script or a MULTI, besides PriceOf.
+// SurchargeOf returns the steps that an operation costs in a script or a MULTI, in addition to its
+// PriceOf.
 func SurchargeOf(o *execution.Operation) int {
 	switch execution.KindOf(o) {
 	case native.KindPutKey, native.KindIncrKey, kindSetKey, KindTakeKey, kindAppend, KindExpire:
@@ -98,8 +100,9 @@ func chargeDeliveries(x *Execution, k *keyspace.List, items uint64) bool {
 	return x.ChargeWork(execution.Steps, records*deliverySteps)
 }
 
-// chargeTurns charges for the parked jobs that enter a list after an edit. Each is written again,
-// and may be far larger than the job that the edit removes.
+// chargeTurns charges for the group turns that the edit c causes: when it removes the job of a job
+// group, the group's next parked job enters the list. That job is written again, and may be far
+// larger than the removed one.
 func chargeTurns(x *Execution, k *keyspace.List, c keyspace.Edit) bool {
 	if k.Parked() == 0 {
 		return true
@@ -147,7 +150,9 @@ func PriceOf(o *execution.Operation) (steps, cost int) {
 	return writeSteps, CostPerStep
 }
 
-// ChargeParsing charges the steps for the scores and timeouts that a command may parse.
+// ChargeParsing calls charge with the steps for each argument that is expensive to parse as a
+// number (IsHardNumeral). It considers only the commands that take scores or timeouts: those whose
+// name begins with z, and blocking commands.
 func (c *Command) ChargeParsing(arguments [][]byte, charge func(steps int)) {
 	if c.Name[0] != 'z' && c.Flags&Blocking == 0 {
 		return

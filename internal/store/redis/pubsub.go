@@ -19,12 +19,13 @@ const kindPublish execution.Kind = 110
 // MaxChannelBytes bounds the name of a channel, which may be empty.
 const MaxChannelBytes = keyspace.MaxNameBytes
 
-// ErrLongChannel is the reply to a channel above MaxChannelBytes.
+// ErrLongChannel is the reply to a channel name that is longer than MaxChannelBytes.
 var ErrLongChannel = ReplyError(fmt.Sprintf("ERR a channel may have at most %d bytes",
 	MaxChannelBytes))
 
-// SentinelChannels are the channels of Sentinel's events. Clients take the address of their server
-// from them, so nobody may publish there. The list is part of cluster version 5.
+// SentinelChannels are the channels of Redis Sentinel's events. Clients learn the address of their
+// server from these channels, so publishing to them is forbidden. The list is part of cluster
+// version 5.
 var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdown +odown -odown
 	+slave +replica +sentinel -dup-sentinel +reboot +role-change -role-change +new-epoch +tilt -tilt
 	+monitor -monitor +set +try-failover +vote-for-leader +elected-leader +selected-slave
@@ -40,14 +41,15 @@ var PubsubOperations = func() []*execution.Operation {
 	return []*execution.Operation{o}
 }()
 
-// Publish sends a message to the subscribers of a channel, at each node that applies it. It changes
-// no data, and its reply has no count of subscribers, which would differ between nodes.
+// Publish sends a message to a channel. Each node delivers the message to its own subscribers when
+// it applies the operation. Publish changes no data, and its reply has no count of subscribers,
+// because that count differs between nodes.
 type Publish struct {
 	Channel string
 	Payload []byte
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Publish) Record(r *codec.Record) {
 	r.String(&c.Channel)
 	r.Bytes(&c.Payload)
@@ -83,7 +85,7 @@ func CheckPublishable(channel string) error {
 	return nil
 }
 
-// ChannelPrefix returns the bytes that every channel which matches a pattern begins with.
+// ChannelPrefix returns the literal prefix of a pattern, with which every matching channel begins.
 func ChannelPrefix(pattern []byte) string { return literalPrefix(pattern) }
 
 func reservedChannel(channel string) ReplyError {

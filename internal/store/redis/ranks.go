@@ -5,12 +5,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Ranks is a part of a sorted set or a stream: from one rank up to, but not including, another.
+// Ranks is a half-open range [From, To) of positions in a sorted set or a stream.
 type Ranks struct{ From, To int }
 
 func (s Ranks) len() int { return max(s.To-s.From, 0) }
 
-// Page returns at most count of the ranks after skipping some, from the low or from the high end.
+// Page skips skip ranks of s, and returns at most count of the following ranks. It counts from the
+// low end, or from the high end if reverse is true.
 func (s Ranks) Page(skip, count uint64, reverse bool) Ranks {
 	skip = min(skip, uint64(s.len()))
 	count = min(count, uint64(s.len())-skip)
@@ -20,7 +21,7 @@ func (s Ranks) Page(skip, count uint64, reverse bool) Ranks {
 	return Ranks{s.From + int(skip), s.From + int(skip+count)}
 }
 
-// DictToSearch is like dict, and pays for one search.
+// DictToSearch is like dict, and also charges for one search in the object.
 func DictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, execution.Code) {
 	d, code := dict(x, of, name)
 	if code == execution.OK && !x.ChargeWork(execution.Members, 1) {
@@ -31,7 +32,8 @@ func DictToSearch(x *Execution, of keyspace.Type, name string) (keyspace.Dict, e
 
 const sortedTrees = 2
 
-// TreeCount returns how many execution.Members one change counts. A sorted set has two trees.
+// TreeCount returns the number of trees that store d: two for a sorted set, and otherwise one. A
+// change of one member is charged as that many execution.Members.
 func TreeCount(d *keyspace.Dict) int {
 	if d.Type() == keyspace.SortedSet {
 		return sortedTrees
@@ -39,7 +41,8 @@ func TreeCount(d *keyspace.Dict) int {
 	return 1
 }
 
-// Walk visits some members until visit returns false, and reports whether that never happened.
+// Walk calls visit for each member of d with a rank in s, and stops if visit returns false. It
+// reports whether all calls returned true.
 func Walk(d *keyspace.Dict, s Ranks, reverse bool, visit func(member, value string) bool) bool {
 	left, ok := s.len(), true
 	step := func(member, value string) bool {
@@ -54,9 +57,11 @@ func Walk(d *keyspace.Dict, s Ranks, reverse bool, visit func(member, value stri
 	return ok
 }
 
-// removeRanks removes some members, or none if that exceeds a limit. The caller saves the object.
-// It rebuilds the object from the members that stay if that is cheaper. A removed member counts as
-// one search, also in a sorted set, because its neighbour has left the path by score in the cache.
+// removeRanks removes the members of d with ranks in s, or none if that would exceed a limit. If it
+// is cheaper, it rebuilds d from the remaining members. The caller must save d.
+//
+// A removed member is charged as one search, even in a sorted set with its two trees. Removing its
+// neighbour has already loaded the path through the tree of scores into the CPU cache.
 func removeRanks(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	searches := s.len()

@@ -9,15 +9,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// A program that is written for Redis does not expect our limits. So from cluster version
-// api.RefusalsSince on, a refusal that Redis would not make undoes the whole script or MULTI, and a
-// script cannot catch it. The reply to such a request has the code Refused, the error's text as its
-// value, and the details in Reply.Refusal.
+// An application that was written for Redis does not expect drystone's limits. So from cluster
+// version api.RefusalsSince on, an error that Redis would not return rolls back the whole script or
+// MULTI, and a script cannot catch it. Such an error is called a refusal. Its reply has the code
+// Refused, the error message as its value, and the details in Reply.Refusal.
 
 // Limit names a limit that Redis does not have. Metrics use the name as a label.
 type Limit string
 
-// The limits. The first three are settings.
+// The values of Limit. The first three are named after the settings that control them.
 const (
 	StepsLimit     Limit = "max-script-steps"
 	BytesLimit     Limit = "max-script-bytes"
@@ -54,7 +54,8 @@ func LimitOfError(err error) Limit {
 	return limitsOfErrors[text]
 }
 
-// LimitOf returns the limit that has refused an operation, or "".
+// LimitOf returns the limit that an operation has reached, judging by its reply, or "" if there is
+// none.
 func LimitOf(r *Reply) Limit {
 	switch r.Code {
 	case execution.Refused:
@@ -127,7 +128,7 @@ func RefusalOf(r *Reply, settings api.Settings, outOfMemory bool) Refusal {
 	}
 }
 
-// FixedRefusal returns the refusal at a limit that no setting raises.
+// FixedRefusal returns the refusal for a limit that no setting can raise.
 func FixedRefusal(limit Limit, text string) Refusal {
 	return Refusal{limit, text + "; the whole request was undone, and no setting changes this limit"}
 }
@@ -138,9 +139,9 @@ func Refuse(r Reply, settings api.Settings, outOfMemory bool) Reply {
 	return RefusalOf(&r, settings, outOfMemory).Reply()
 }
 
-// FinishWrite adds the steps used outside scripts to the request's total. If a trial has reached a
-// limit, FinishWrite marks it for a retry. If any other request has, FinishWrite replaces its reply
-// with a refusal.
+// FinishWrite adds the steps used outside scripts to the request's total. If the request has
+// reached a limit and is a trial, FinishWrite marks it for a retry. If it has reached a limit and
+// is not a trial, FinishWrite replaces its reply with a refusal.
 func FinishWrite(x *Execution, ctx *statemachine.Context, r *Reply) {
 	if !x.Rules.Refusals {
 		return

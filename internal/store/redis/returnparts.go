@@ -9,24 +9,26 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
-// A pop may take more than a request can carry, so the node puts it back in parts.
+// A pop may take more data than one request can carry, so the node may have to put the items back
+// with several Return requests. This file divides the items among them.
 
 const (
-	// maxReturnBytes bounds one request, unless it has only one item. At elementBytes for each
-	// element, it stays within MaxMembers.
+	// maxReturnBytes limits the size of one Return, unless it has only one item. Each element counts
+	// at least elementBytes, so a Return also stays within MaxMembers.
 	maxReturnBytes = 512 << 10
 	elementBytes   = 32
 
-	// A Return drops the items at which it reaches a limit on its work. Before api.ReturnDetailsSince,
-	// those limits are low in a full entry (trial.go).
-	// So a request then has at most maxTrialUnits (see units), which take under 200,000 steps. With a
-	// max-script-steps below ampleSteps, it has only minTrialUnits, which need no steps.
+	// If a Return reaches a limit on its work, it drops the affected items. Before
+	// api.ReturnDetailsSince, those limits are low in a full log entry (trial.go). So in those
+	// versions a Return has at most maxTrialUnits units of work (see Popped.units), which take under
+	// 200,000 steps. If max-script-steps is below ampleSteps, it has at most minTrialUnits, which fit
+	// into the base limits and need no steps.
 	maxTrialUnits = 1024
 	minTrialUnits = maxFullEntryCost / execution.CostPerMember / sortedTrees
 	ampleSteps    = 1 << 20
 )
 
-// maxUnits returns the most units that one request may have.
+// maxUnits returns the maximum work of one Return, as measured by Popped.units.
 func maxUnits(version uint64, settings api.Settings) int {
 	r := rules.Of(version)
 	switch {
@@ -38,7 +40,8 @@ func maxUnits(version uint64, settings api.Settings) int {
 	return maxTrialUnits
 }
 
-// units measures the work of a return. That of a list does not depend on the number of its items.
+// units measures the work of putting the pop back. For a list, it does not depend on the number of
+// items.
 func (p *Popped) units() int {
 	if p.Type == keyspace.Stack {
 		return 2
@@ -46,7 +49,7 @@ func (p *Popped) units() int {
 	return p.Items()
 }
 
-// Bytes returns about the memory of the pop.
+// Bytes estimates the memory that the pop takes.
 func (p *Popped) Bytes() int {
 	sum := len(p.Name) + elementBytes*(1+len(p.Elements)) + p.Taken.Bytes()
 	for _, element := range p.Elements {
@@ -55,7 +58,7 @@ func (p *Popped) Bytes() int {
 	return sum
 }
 
-// Slice returns the pop with only its items from one index up to another.
+// Slice returns a copy of the pop that has only the items with indexes in [from, to).
 func (p *Popped) Slice(from, to int) Popped {
 	part := *p
 	part.Elements = p.Elements[from*p.Width() : to*p.Width()]
@@ -92,8 +95,8 @@ func (p *Popped) Split(version uint64, settings api.Settings) (parts []Popped) {
 	return append(parts, p.Slice(from, p.Items()))
 }
 
-// PopsPerReturn returns how many of the first pops fit one request. That is at least one. The pops
-// come from Split.
+// PopsPerReturn returns how many pops from the start of the slice fit into one Return, which is at
+// least one. The pops must be results of Split.
 func PopsPerReturn(pops []Popped, version uint64, settings api.Settings) int {
 	if !rules.Of(version).PutsBackPops {
 		return 1

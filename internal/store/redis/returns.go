@@ -15,27 +15,29 @@ import (
 
 const kindReturn execution.Kind = 123
 
-// A return adds only what pops have freed, so it is accepted at the quota and with a full heap.
+// ReturnOperations holds the operation of Return. It adds only data that pops have freed, so it is
+// accepted at the quota and with a full heap.
 var ReturnOperations = SinceVersion(api.ReturnsSince,
 	DeclareWrite(kindReturn, "return", returnPops, FreesSpace),
 )
 
-// Return puts back items that reached no client. Only a node sends it. Reply.Size is the number of
-// items that it has dropped, because their name was purged, has expired or has another type.
+// Return puts back popped items that reached no client. Only a node sends it. Reply.Size is the
+// number of items that it has dropped instead, because their name has expired, has another type, or
+// was purged (deleted, flushed or replaced; see keyspace/purges.go).
 type Return struct {
 	NoFields
 	Pops []Popped // the latest first
 }
 
-// Popped is what one pop has taken.
+// Popped holds the items that one pop has taken, and where it took them from.
 type Popped struct {
 	Typed
 	Database uint64
-	End      keyspace.End // of a list
-	Op       uint64       // a purge after this op came after the pop
-	Elements [][]byte     // as in the pop's reply: in a sorted set, members and scores in turn
+	End      keyspace.End // the end from which a list was popped
+	Op       uint64       // the items are dropped if their name was purged after this op
+	Elements [][]byte     // as in the pop's reply; for a sorted set, members and scores alternate
 
-	Taken execution.Taken // from api.ReturnDetailsSince on; Return encodes it
+	Taken execution.Taken // from api.ReturnDetailsSince on; encoded by Return.Record
 }
 
 // Record encodes or decodes the command.
@@ -61,7 +63,7 @@ func (p *Popped) Record(r *codec.Record) {
 	r.Values(&p.Elements)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *Return) Names() (names []string) {
 	for _, p := range c.Pops {
 		names = append(names, p.Name)
@@ -69,7 +71,7 @@ func (c *Return) Names() (names []string) {
 	return names
 }
 
-// Width returns the number of elements of one item.
+// Width returns how many of Elements belong to one item: two for a sorted set, and otherwise one.
 func (p *Popped) Width() int {
 	if p.Type == keyspace.SortedSet {
 		return 2
@@ -80,8 +82,8 @@ func (p *Popped) Width() int {
 // Items returns the number of items.
 func (p *Popped) Items() int { return len(p.Elements) / p.Width() }
 
-// Inverse returns the argument of the ordinary write that puts the items back. A member that exists
-// again keeps its score.
+// Inverse returns the argument of the ordinary write that puts the items back. A member of a sorted
+// set that has been added again since the pop keeps its new score.
 func (p *Popped) Inverse() any {
 	switch p.Type {
 	case keyspace.Stack:
@@ -116,10 +118,11 @@ func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
 	return r
 }
 
-// putBack reports whether it has put the items back.
+// putBack puts the items back, and reports whether it has succeeded.
 //
-// A key that is absent gets the deadline that it had at the pop. One that exists keeps its own: a
-// client has set that since, or has stored items that must not expire with these.
+// If the key is absent, it gets the deadline that it had at the pop. If the key exists, it keeps
+// its current deadline: a client has set that deadline since the pop, or has stored items that must
+// not expire with the popped ones.
 func (p *Popped) putBack(x *Execution, ctx *statemachine.Context) bool {
 	isAbsent := LookUp(x, p.Name).Type == 0
 	if x.Expired(p.Taken.Expires) && (isAbsent || p.Taken.Emptied) {
@@ -142,7 +145,8 @@ func (p *Popped) addItems(x *Execution, ctx *statemachine.Context) bool {
 	return dataOperations.Of(inverse).DoValue(x, ctx, inverse).Code == execution.OK
 }
 
-// restoreJobs is like the push of Inverse, and gives the items their jobs and deliveries.
+// restoreJobs pushes the items back like the write from Inverse, but also restores their job
+// details and delivery counts. It reports whether it has succeeded.
 func (p *Popped) restoreJobs(x *Execution) bool {
 	k, code := listToChange(x, p.Name)
 	if code != execution.OK && code != execution.NoSuchStack || !p.End.Valid() || p.Items() == 0 {
@@ -164,13 +168,14 @@ func (p *Popped) restoreJobs(x *Execution) bool {
 	return true
 }
 
-// reportsTaken reports whether the reply to a pop has Reply.Taken. No node puts back the items of a
-// script or a MULTI.
+// reportsTaken reports whether the reply to a pop includes Reply.Taken. In a script or a MULTI it
+// does not, because nodes do not put back the items that were popped there.
 func reportsTaken(x *Execution) bool {
 	return x.Rules.PutsBackDetails && !x.InScript && !x.InTransaction
 }
 
-// taken returns the Reply.Taken of a pop from a key with a deadline, or with 0 for none.
+// taken returns the Reply.Taken of a pop, or nil if there is nothing to report. expires is the
+// key's deadline, or 0 if it has none. emptied is true if the pop took the last item.
 func taken(x *Execution, expires uint64, emptied bool, jobs []execution.TakenJob) *execution.Taken {
 	if expires == 0 && len(jobs) == 0 || !reportsTaken(x) {
 		return nil
@@ -178,7 +183,8 @@ func taken(x *Execution, expires uint64, emptied bool, jobs []execution.TakenJob
 	return &execution.Taken{Expires: expires, Emptied: emptied && expires > 0, Jobs: jobs}
 }
 
-// IsPop reports whether an operation takes items out of the store, so that only its reply has them.
+// IsPop reports whether an operation takes items out of the store, so that afterwards they exist
+// only in its reply.
 func IsPop(o *execution.Operation) bool {
 	kind := execution.KindOf(o)
 	return kind == native.KindPop || kind == KindPopAny || kind == kindPopMembers ||

@@ -10,19 +10,21 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Scan asks for names of all types, in their order. Reply.Values has those that match, and
-// Reply.Next the name at which the next Scan begins, or "" at the end.
+// Scan asks for names of all types, in sorted order. Reply.Values has the names that match.
+// Reply.Next is the name at which the next Scan begins, or "" at the end.
 type Scan struct {
 	NoFields
-	Prefix         string
-	From           string // the first name to look at
-	Cursor         uint64 // without From: its cursor; if no name has that, the scan begins anew
+	Prefix string
+	From   string // the first name to look at
+	// Cursor identifies the first name if From is empty. If no name has this cursor, the scan restarts
+	// from the beginning.
+	Cursor         uint64
 	Pattern        []byte // see matchGlob
-	Strings, Lists bool   // which types match; both: all
-	Count          uint64 // names to look at, at least; 0: all
+	Strings, Lists bool   // which types match; if both are set, all types do
+	Count          uint64 // the minimum number of names to look at; 0 means all
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Scan) Record(r *codec.Record) {
 	r.String(&c.Prefix)
 	r.String(&c.From)
@@ -33,7 +35,7 @@ func (c *Scan) Record(r *codec.Record) {
 	r.Uvarint(&c.Count)
 }
 
-// Names returns the names that it touches.
+// Names returns the prefix of the names that the scan may read.
 func (c *Scan) Names() []string { return []string{c.Prefix} }
 
 // Narrow limits the scan to the names with a prefix.
@@ -45,13 +47,13 @@ func (c *Scan) wants(t keyspace.Type) bool {
 		(c.Strings && c.Lists || c.Strings && class == "string" || c.Lists && class == "list")
 }
 
-// ScanType is a Scan for the names of one type, in place of Strings and Lists.
+// ScanType is a Scan that returns only the names of one Type. It ignores Strings and Lists.
 type ScanType struct {
 	Scan
 	Type keyspace.Type
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *ScanType) Record(r *codec.Record) {
 	c.Scan.Record(r)
 	r.Byte((*byte)(&c.Type))
@@ -102,10 +104,10 @@ type Count struct {
 	Prefix string
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *Count) Record(r *codec.Record) { r.String(&c.Prefix) }
 
-// Names returns the names that it touches.
+// Names returns the prefix of the names that are counted.
 func (c *Count) Names() []string { return []string{c.Prefix} }
 
 // Narrow limits the count to the names with a prefix.
@@ -129,8 +131,8 @@ func countNames(x *Execution, _ *statemachine.Context, q Count) (r Reply) {
 	return r
 }
 
-// countUnexpired sets Reply.Size to the number of names. It looks only at those that have expired
-// and await their removal.
+// countUnexpired sets Reply.Size to the number of live names. It starts from the keyspace's total,
+// so it visits only the names that have expired but are not yet removed.
 func countUnexpired(x *Execution, r Reply) Reply {
 	_, count := x.Count()
 	for cost, filled := range x.Overdue() {

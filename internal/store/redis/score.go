@@ -10,14 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// Scores must have the same bits on every processor. So a product is converted with float64 before
-// it is added, which forbids a fused multiply-add; no NaN is ever stored; and a score becomes an
-// integer only if it is within range.
+// Scores must have the same bits on every processor. Three rules ensure that. A product is
+// converted with float64() before it is added, which prevents a fused multiply-add. NaN is never
+// stored. A score is converted to an integer only if it is within the integer's range.
 
-// Scores is a list of numbers, each as the eight bytes of its bits.
+// Scores is a list of float64 numbers, each stored as its eight IEEE 754 bytes in big-endian order.
 type Scores []byte
 
-// With returns the list with one more number.
+// With appends score to the list, and returns the result.
 func (s Scores) With(score float64) Scores {
 	return binary.BigEndian.AppendUint64(s, math.Float64bits(score))
 }
@@ -25,7 +25,7 @@ func (s Scores) With(score float64) Scores {
 // At returns the number at an index.
 func (s Scores) At(i int) float64 { return math.Float64frombits(binary.BigEndian.Uint64(s[8*i:])) }
 
-// has reports whether the list has exactly so many numbers, none of which is NaN.
+// has reports whether the list has exactly count numbers, none of which is NaN.
 func (s Scores) has(count int) bool {
 	if len(s) != 8*count {
 		return false
@@ -58,7 +58,7 @@ func DecodeScore[T string | []byte](encoded T) float64 {
 	return math.Float64frombits(bits ^ signBit)
 }
 
-// StoredScore is EncodeScore, with 0 for -0: the two are equal, and must sort alike.
+// StoredScore is like EncodeScore, but encodes -0 as 0. The two are equal, so they must sort alike.
 func StoredScore(score float64) string {
 	if score == 0 {
 		return EncodeScore(0)
@@ -86,7 +86,7 @@ func AppendScore(dst []byte, score float64) []byte {
 	return strconv.AppendFloat(dst, score, 'g', 17, 64)
 }
 
-// Spaces has the characters that C skips before a number.
+// Spaces holds the whitespace characters that C's parsers skip before a number.
 const Spaces = " \t\n\v\f\r"
 
 // ParseDouble parses a number other than NaN, as C's strtod does. inRange is false if it has been
@@ -98,7 +98,7 @@ func ParseDouble(text string) (number float64, inRange, ok bool) {
 	exponent := "eE"
 	if strings.ContainsAny(text, "xX") {
 		if exponent = "pP"; !strings.ContainsAny(text, exponent) {
-			text += "p0" // Go requires it
+			text += "p0" // Go requires an exponent in a hexadecimal float
 		}
 	}
 	number, err := strconv.ParseFloat(text, 64)
@@ -115,7 +115,8 @@ func ParseDouble(text string) (number float64, inRange, ok bool) {
 	return number, strings.Trim(text, "+-.0xX") == "", true
 }
 
-// Score reads a score or a weight.
+// Score parses a score or a weight. It fails with the error invalid if the argument is not a number
+// or is out of range.
 func (p *Parser) Score(argument []byte, invalid ReplyError) float64 {
 	score, inRange, _ := ParseDouble(string(argument))
 	if !inRange {

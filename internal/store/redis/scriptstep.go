@@ -10,9 +10,10 @@ type ScriptCaller interface {
 	// FirstStepCache returns the memory for the command's first step, or nil if the command already
 	// has a step.
 	FirstStepCache() *StepCache
-	// AddScriptStep is like Caller.AddStep, for a step that has its prices already.
+	// AddScriptStep is like Caller.AddStep, for a step whose prices have already been computed.
 	AddScriptStep(step *ScriptStep) error
-	// AbortsAtLimits reports whether a limit error in planning aborts the script, despite pcall.
+	// AbortsAtLimits reports whether reaching a limit while a command is planned aborts the script,
+	// even inside pcall.
 	AbortsAtLimits() bool
 }
 

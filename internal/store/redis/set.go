@@ -28,20 +28,20 @@ var setOperations = SinceVersion(api.TypesSince,
 	DeclareWrite(kindStoreSets, "storeSets", storeSets, 0),
 )
 
-// MoveMember moves a member from one set to another. Reply.Size is 1 if the first had it.
+// MoveMember moves a member from one set to another. Reply.Size is 1 if From had the member.
 type MoveMember struct {
 	NoFields
 	From, To, Member string
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *MoveMember) Record(r *codec.Record) {
 	r.String(&c.From)
 	r.String(&c.To)
 	r.String(&c.Member)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *MoveMember) Names() []string { return []string{c.From, c.To} }
 
 func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
@@ -69,8 +69,8 @@ func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
 	return Reply{Size: 1}
 }
 
-// DrawRanks yields count random numbers below size, which follow from the seed and the size. With
-// distinct, they are the beginning of a Fisher-Yates shuffle.
+// DrawRanks yields count pseudo-random numbers below size, which are determined by seed and size.
+// If distinct is true, no number repeats: they are the beginning of a Fisher-Yates shuffle.
 func DrawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seed := statemachine.Mix(seed, uint64(size))
@@ -89,20 +89,20 @@ func DrawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
 	}
 }
 
-// PopMembers removes up to Count random members from a set, and returns them. It takes fewer if the
-// reply has no room for them, except in a pipeline.
+// PopMembers removes up to Count random members from a set, and returns them. If the reply has no
+// space for them all, it takes fewer, unless Budget.AllOrNothing is set, as in a pipeline.
 type PopMembers struct {
 	Name  string
 	Count uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *PopMembers) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Uvarint(&c.Count)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *PopMembers) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
@@ -143,7 +143,8 @@ func popMembers(x *Execution, ctx *statemachine.Context, c PopMembers) Reply {
 	return Reply{Values: x.Values.All, Taken: taken(x, d.Expires(), d.Len() == 0, nil)}
 }
 
-// SampleMembers asks for Count random members of a set. If Distinct, there may be fewer.
+// SampleMembers asks for Count random members of a set. If Distinct is set, no member repeats, so a
+// smaller set yields fewer.
 type SampleMembers struct {
 	Name     string
 	Count    uint64
@@ -151,7 +152,7 @@ type SampleMembers struct {
 	Seed     uint64 // see Caller.Seed
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *SampleMembers) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Uvarint(&c.Count)
@@ -159,7 +160,7 @@ func (c *SampleMembers) Record(r *codec.Record) {
 	r.Uvarint(&c.Seed)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *SampleMembers) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r Reply) {
@@ -169,14 +170,15 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 		return Reply{Code: code}
 	case q.Distinct && q.Count >= uint64(d.Len()):
 		return listMembers(x, ctx, ListMembers{Typed: Typed{q.Name, keyspace.Set}, Members: true})
-	case q.Count > MaxMembers && // also in a View
+	case q.Count > MaxMembers && // this limit applies even in a dispatch.View
 		(!x.Rules.StepPrices || q.Count > uint64(x.StepsLeft()/execution.MemberSteps)):
 		return Reply{Code: execution.TooManyMembers}
 	case q.Distinct && !x.ChargeBytes(execution.Temporary, int(q.Count)*DrawBytes):
 		return Reply{Code: execution.TooCostly}
 	}
 	seed := statemachine.Mix(ctx.Op, q.Seed)
-	// In a MULTI, Seed is only the index of the step, and two that do not write may have the same op.
+	// In a MULTI, Seed is only the index of the step, and two read-only transactions may run at the
+	// same op. The nonce keeps them from drawing the same members.
 	if q.Seed <= MaxExecSteps && x.Scripts.Nonce != 0 {
 		seed = statemachine.Mix(seed, x.Scripts.Nonce)
 	}

@@ -9,17 +9,19 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// SetOperator is how CombineSets combines its sets.
+// SetOperator selects how CombineSets combines its sets.
 type SetOperator uint8
 
-// The operators, with the order of their results unless SetFilter.merge is used.
+// The values of SetOperator. Each comment gives the order of the members in the result. If the sets
+// are so large that SetFilter.merge is used, the order is that of mergeSets instead.
 const (
-	SetUnion        SetOperator = iota // one set after the other
-	SetIntersection                    // that of the first smallest set
-	SetDifference                      // that of the first set
+	SetUnion        SetOperator = iota // set by set
+	SetIntersection                    // as in the smallest set, or the first of several
+	SetDifference                      // as in the first set
 )
 
-// MaxCombinedSets bounds the names in a CombineSets, which holds a copy of each packed set.
+// MaxCombinedSets limits the number of sets in a CombineSets, because the operation holds a copy of
+// each packed set in memory.
 const MaxCombinedSets = 4096
 
 // CombineSets asks for the union, the intersection or the difference of sets.
@@ -29,13 +31,13 @@ type CombineSets struct {
 	Operator SetOperator
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *CombineSets) Record(r *codec.Record) {
 	r.Values(&c.Sets)
 	r.Byte((*byte)(&c.Operator))
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *CombineSets) Names() []string { return NamesOf(c.Sets) }
 
 func combineSets(x *Execution, _ *statemachine.Context, q CombineSets) (r Reply) {
@@ -51,20 +53,20 @@ func combineSets(x *Execution, _ *statemachine.Context, q CombineSets) (r Reply)
 	return r
 }
 
-// StoreSets puts the result of a CombineSets in the place of whatever has a name. Reply.Size is the
-// number of its members.
+// StoreSets stores the result of a CombineSets under the name To, and replaces any object with that
+// name. Reply.Size is the number of members in the result.
 type StoreSets struct {
 	To string
 	CombineSets
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *StoreSets) Record(r *codec.Record) {
 	r.String(&c.To)
 	c.CombineSets.Record(r)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *StoreSets) Names() []string { return append(NamesOf(c.Sets), c.To) }
 
 func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
@@ -88,7 +90,7 @@ func storeSets(x *Execution, _ *statemachine.Context, c StoreSets) Reply {
 	return Reply{Size: uint64(d.Len())}
 }
 
-// each passes the members of the result to emit, until that returns an error.
+// each calls emit for each member of the result, until emit returns a code other than OK.
 func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code) execution.Code {
 	if len(c.Sets) == 0 || len(c.Sets) > MaxCombinedSets || c.Operator > SetDifference {
 		return execution.BadRequest
@@ -139,20 +141,22 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 	return f.Code
 }
 
-// SetFilter passes the members that are in none of some sets, or in all of them.
+// SetFilter tests members against other sets. A member passes if it is not in Seen, and is in none
+// of the sets in Searched. If InAll is set, it must instead be in all sets in Searched.
 type SetFilter struct {
 	X        *Execution
-	Seen     map[string]bool  // the members of some sets, which spares a search in each
-	Searched []*keyspace.Dict // the other sets
+	Seen     map[string]bool  // excluded members; one lookup replaces a search in each of their sets
+	Searched []*keyspace.Dict // the sets that are searched for each member
 	InAll    bool
 	Code     execution.Code // the first error
 }
 
-// MaxSeenMembers bounds the memory of a SetFilter.
+// MaxSeenMembers limits the size of SetFilter.Seen, and so the memory of the filter.
 const MaxSeenMembers = 1 << 18
 
-// mustMerge reports whether some sets are too large for f.seen. Entries of earlier versions search
-// each of the remaining sets instead, and pay for that.
+// mustMerge reports whether the sets have too many members for f.Seen, so that they must be merged
+// instead. Log entries from before Rules.StepPrices never merge: they search each set that does not
+// fit into f.Seen, and pay for those searches.
 func (f *SetFilter) mustMerge(sets []*keyspace.Dict) bool {
 	return totalLen(sets) > MaxSeenMembers && (f.X.Rules.StepPrices || f.X.Stream != nil)
 }
@@ -164,14 +168,15 @@ func totalLen[S interface{ Len() int }](sets []S) (members int) {
 	return members
 }
 
-// merge emits the members of some sets that pass. With onlyFirst, no other set may have them.
+// merge walks the sets side by side, and emits each distinct member that passes the filter. If
+// onlyFirst is true, it emits only the members that are in sets[0] and in no other of the sets.
 func (f *SetFilter) merge(
 	sets []*keyspace.Dict, onlyFirst bool, emit func(string) execution.Code,
 ) execution.Code {
 	if !f.X.ChargeWork(execution.Members, totalLen(sets)) {
 		return execution.TooManyMembers
 	}
-	for _, d := range sets { // the merge begins by hashing a member of each
+	for _, d := range sets { // the merge begins by hashing the first member of each set
 		if d.Len() > 0 {
 			if first, _ := d.At(0); !f.maySearch(first) {
 				return f.Code
@@ -192,7 +197,8 @@ func (f *SetFilter) merge(
 	return f.Code
 }
 
-// Pass emits the members of d that pass. With exclude, no member of d passes afterwards.
+// Pass emits the members of d that pass the filter. If exclude is true, it then adds d to the
+// filter, so that no member of d passes again.
 func (f *SetFilter) Pass(d *keyspace.Dict, exclude bool, emit func(string) execution.Code) {
 	remember := exclude && len(f.Seen)+d.Len() <= MaxSeenMembers
 	for member := range d.From(0) {
@@ -224,7 +230,7 @@ func (f *SetFilter) Passes(member string) bool {
 }
 
 func (f *SetFilter) maySearch(member string) bool {
-	const passes = 4 // over the member, which is hashed, copied and compared
+	const passes = 4 // passes over the member's bytes, which are hashed, copied and compared
 	switch {
 	case f.Code != execution.OK:
 	case !f.X.ChargeWork(execution.Members, 1):

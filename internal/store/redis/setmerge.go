@@ -9,9 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// mergeSets yields the members of some sets with the index of their set. Equal members are
-// adjacent, that of the last set first. It uses the order that all trees share, so its memory does
-// not grow with their size.
+// mergeSets yields each member of the sets, with the index of its set. Equal members come one after
+// another, in descending order of that index. mergeSets follows the order that the trees of all
+// sets share (treeKey), so its memory does not grow with the size of the sets.
 func mergeSets(sets []*keyspace.Dict) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		var readers setReaders
@@ -49,7 +49,7 @@ type setReader struct {
 	head        treeKey
 	set         *keyspace.Dict
 	index, rank int
-	sorted      []treeKey // of a packed set, which has another order
+	sorted      []treeKey // a sorted copy of a packed set, which is stored in another order
 }
 
 func newSetReader(set *keyspace.Dict, index int) *setReader {
@@ -79,7 +79,7 @@ func (r *setReader) advance() bool {
 	return true
 }
 
-// setReaders is a heap, with the least head first.
+// setReaders is a min-heap of readers, ordered by their heads.
 type setReaders []*setReader
 
 func (h setReaders) Len() int { return len(h) }

@@ -40,7 +40,8 @@ func declarePopScored() *execution.Operation {
 // A sorted set is a keyspace.Dict whose values are scores, as EncodeScore returns them. Replies
 // have scores in that form too.
 
-// AddScored gives members of a sorted set their scores. Reply.Size is how many are new.
+// AddScored adds members to a sorted set, or updates their scores. Reply.Size is the number of new
+// members.
 type AddScored struct {
 	Name    string
 	Members [][]byte
@@ -58,15 +59,16 @@ const (
 	OnlyGreater  // a score may only rise
 	OnlyLess     // a score may only fall
 	CountChanged // Reply.Size includes the members whose scores have changed
-	// Increment adds to the score of the only member. Reply.Values has the sum, unless another option
-	// forbids it. The code is NotANumber for the sum of opposite infinities.
+	// Increment adds to the member's score instead of replacing it, and allows only one member.
+	// Reply.Values has the sum, unless another option prevents the update. The code is NotANumber for
+	// the sum of opposite infinities.
 	Increment
 )
 
-// Has reports whether all of some options are set.
+// Has reports whether every option in all is set.
 func (o AddOptions) Has(all AddOptions) bool { return o&all == all }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *AddScored) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Values(&c.Members)
@@ -74,7 +76,7 @@ func (c *AddScored) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.Options))
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *AddScored) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
@@ -121,7 +123,8 @@ func addScored(x *Execution, ctx *statemachine.Context, c AddScored) (r Reply) {
 	return r
 }
 
-// apply returns a member's new score, and whether the options allow it. old is "" for a new member.
+// apply returns a member's new score, and whether the options allow the update. old is the member's
+// encoded score, or "" for a new member.
 func (o AddOptions) apply(old string, score float64) (_ float64, allowed bool) {
 	if old == "" {
 		return score, !o.Has(OnlyExisting)
@@ -134,8 +137,9 @@ func (o AddOptions) apply(old string, score float64) (_ float64, allowed bool) {
 	return score, !refused
 }
 
-// PopScored takes the lowest or the highest members from the first of some sorted sets that exists.
-// Reply.Name is its name, and Reply.Values has each member followed by its score.
+// PopScored takes up to Count of the lowest or the highest members from the first of Sets that
+// exists. Reply.Name is the name of that sorted set, and Reply.Values has each member followed by
+// its score.
 type PopScored struct {
 	NoFields
 	Sets    [][]byte
@@ -143,19 +147,20 @@ type PopScored struct {
 	Count   uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *PopScored) Record(r *codec.Record) {
 	r.Values(&c.Sets)
 	r.Bool(&c.Highest)
 	r.Uvarint(&c.Count)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *PopScored) Names() []string { return NamesOf(c.Sets) }
 
 func canPopScored(x *Execution, c PopScored) bool { return canPopAny(x, PopAny{Stacks: c.Sets}) }
 
-// popScored takes fewer members than it may if it reaches a limit, except in a pipeline.
+// popScored executes PopScored. If it reaches a limit, it takes fewer members than requested,
+// unless x.AllOrNothing is set, as in a pipeline.
 func popScored(x *Execution, _ *statemachine.Context, c PopScored) Reply {
 	name, found := firstPresent(x, c.Sets)
 	d, code := dict(x, keyspace.SortedSet, name)
@@ -196,14 +201,14 @@ type GetRank struct {
 	Reverse bool // the highest member has the rank 0
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *GetRank) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Bytes(&c.Member)
 	r.Bool(&c.Reverse)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *GetRank) Fields() []operation.Field { return onlyName(&c.Name) }
 
 func getRank(x *Execution, _ *statemachine.Context, q GetRank) Reply {

@@ -10,28 +10,29 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// CombineScored stores the union or the intersection of sorted sets and sets as a sorted set, in
-// place of whatever has its name. A member of a set has the score 1. Reply.Size is the new size.
+// CombineScored stores the union or the intersection of sorted sets and plain sets as the sorted
+// set To, and replaces any object with that name. A member of a plain set has the score 1.
+// Reply.Size is the size of the result.
 type CombineScored struct {
 	NoFields
 	To        string
 	From      [][]byte
-	Weights   Scores // a factor for each source, or none
+	Weights   Scores // a factor for each source; empty means that all factors are 1
 	Aggregate Aggregate
 	Intersect bool
 }
 
-// Aggregate is how two scores of a member become one.
+// Aggregate selects how a member's scores from several sources are combined.
 type Aggregate uint8
 
-// The aggregates.
+// The values of Aggregate.
 const (
 	Sum Aggregate = iota
 	Minimum
 	Maximum
 )
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *CombineScored) Record(r *codec.Record) {
 	r.String(&c.To)
 	r.Values(&c.From)
@@ -40,7 +41,7 @@ func (c *CombineScored) Record(r *codec.Record) {
 	r.Bool(&c.Intersect)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *CombineScored) Names() []string { return append(NamesOf(c.From), c.To) }
 
 // of combines a total with another score, which may be NaN.
@@ -61,21 +62,22 @@ func zeroIfNaN(score float64) float64 {
 	return score
 }
 
-// WeightedSource is a source of CombineScored.
+// WeightedSource is one input of CombineScored, with the factor for its scores.
 type WeightedSource struct {
 	*keyspace.Dict
 	weight float64
 }
 
-// Score returns the weighted score of a member with a value.
+// Score returns a member's score multiplied by the weight. value is the member's encoded score, or
+// "" in a plain set, where the score is 1.
 func (s WeightedSource) Score(value string) float64 {
 	if value == "" {
 		return s.weight
 	}
-	return float64(s.weight * DecodeScore(value)) // the conversion rounds; see score.go
+	return float64(s.weight * DecodeScore(value)) // float64() prevents fusing; see score.go
 }
 
-// SourcesOf returns the sorted sets and sets with some names, each with the weight 1.
+// SourcesOf looks up the named sorted sets or plain sets, and returns each with the weight 1.
 func SourcesOf(x *Execution, names [][]byte) (all []WeightedSource, _ execution.Code) {
 	for i, name := range NamesOf(names) {
 		o, of := LookUp(x, name), keyspace.SortedSet
@@ -99,9 +101,9 @@ func SortBySize(sources []WeightedSource) {
 	slices.SortStableFunc(sources, func(a, b WeightedSource) int { return a.Len() - b.Len() })
 }
 
-// ScoredResult receives a union or an intersection.
+// ScoredResult receives the members of a union or an intersection.
 type ScoredResult interface {
-	// Admit pays for a member, and reports whether the command may go on.
+	// Admit charges for adding a member, and reports whether the command may go on.
 	Admit(member string) bool
 	Add(member string, score float64)
 }
@@ -116,7 +118,9 @@ func (r storedResult) Admit(member string) bool { return ChargeStore(r.x, r.d, l
 
 func (r storedResult) Add(member string, score float64) { r.d.Set(member, StoredScore(score)) }
 
-// Combine begins with the smallest source. Redis adds in that order, and sums depend on it.
+// Combine adds the weighted union or intersection of sources to the result to. It processes the
+// sources from the smallest to the largest, as Redis does, because a floating-point sum depends on
+// the order.
 func (c *CombineScored) Combine(
 	x *Execution, sources []WeightedSource, to ScoredResult,
 ) execution.Code {
@@ -149,7 +153,8 @@ func combineScored(x *Execution, _ *statemachine.Context, c CombineScored) Reply
 	return Reply{Code: code}
 }
 
-// unite sums the scores first, so that each member enters the result only once.
+// unite computes the union of the sources. It aggregates all scores first, so that each member is
+// added to the result only once.
 func (a Aggregate) unite(
 	x *Execution, result ScoredResult, sources []WeightedSource,
 ) execution.Code {
@@ -181,7 +186,7 @@ func (a Aggregate) unite(
 			x.Cost += keyspace.TouchCost + len(member) + keyspace.ScoreBytes
 		}
 	}
-	paid := x.Cost // it includes what Set adds
+	paid := x.Cost // the cost so far already covers Dict.Set, so its charges are undone below
 	for i, member := range members {
 		result.Add(member, totals[i])
 	}

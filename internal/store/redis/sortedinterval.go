@@ -11,17 +11,18 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Interval is the members of a sorted set between two bounds.
+// Interval selects the members of a sorted set that lie between two bounds.
 type Interval struct {
 	Name     string
 	By       Order
 	Min, Max Bound
 }
 
-// Order is what the bounds of an Interval refer to.
+// Order selects whether the bounds of an Interval are ranks, scores or members.
 type Order uint8
 
-// The orders. ByMember assumes that members ascend with their ranks, as they do with equal scores.
+// The values of Order. ByMember assumes that the members are in lexicographic order, as they are if
+// all scores are equal.
 const (
 	ByRank Order = iota
 	ByScore
@@ -33,10 +34,10 @@ type Bound struct {
 	Rank   int64   // if negative, it counts from the end
 	Score  float64 // with ByMember, an infinity stands for the place before or after all members
 	Member []byte
-	Open   bool // the score or the member itself is outside
+	Open   bool // the interval excludes the score or the member itself
 }
 
-// Record is its encoding.
+// Record encodes or decodes the interval.
 func (c *Interval) Record(r *codec.Record) {
 	r.String(&c.Name)
 	r.Byte((*byte)(&c.By))
@@ -50,7 +51,7 @@ func (c *Interval) Record(r *codec.Record) {
 	}
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *Interval) Fields() []operation.Field { return onlyName(&c.Name) }
 
 // find returns the sorted set, and the ranks of the interval. With reverse, the bounds of ByRank
@@ -77,7 +78,8 @@ func (c *Interval) RanksIn(d *keyspace.Dict, reverse bool) Ranks {
 	return Ranks{c.Min.below(d, c.By, c.Min.Open), c.Max.below(d, c.By, !c.Max.Open)}
 }
 
-// below returns how many members are below the bound, or with orEqual not above it.
+// below returns how many members of d are below the bound. If orEqual is true, it also counts the
+// members that equal the bound.
 func (b *Bound) below(d *keyspace.Dict, by Order, orEqual bool) int {
 	switch {
 	case math.IsInf(b.Score, 1) && (orEqual || by == ByMember):
@@ -111,7 +113,7 @@ type ReadInterval struct {
 	Skip, Count uint64 // members to pass over, and to return at most
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *ReadInterval) Record(r *codec.Record) {
 	c.Interval.Record(r)
 	r.Bool(&c.Reverse)

@@ -7,8 +7,8 @@ type StepList struct {
 	NoFields
 	Watched []Watch
 	Steps   [][]byte // encoded commands and queries; none is an Exec
-	// Pipelined ends the request before a step whose reply or cost is large, so the reply may have
-	// fewer values than there are steps. The caller sends the other steps again.
+	// Pipelined lets the request end before a step whose reply or cost is large, so the reply may have
+	// fewer values than there are steps. The caller then sends the remaining steps again.
 	Pipelined bool
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
-// StreamID is the ID of an entry: usually a Unix time in ms, and a number within that time. No
-// entry has the zero ID.
+// StreamID is the ID of a stream entry: usually a Unix time in ms, and a sequence number within
+// that millisecond. No entry has the zero ID.
 type StreamID struct{ Ms, Seq uint64 }
 
 // MaxStreamID is the largest ID that a stream entry can have.
@@ -19,7 +19,7 @@ var MaxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
 // StreamIDBytes is the length of an encoded StreamID.
 const StreamIDBytes = 16
 
-// Record is its encoding.
+// Record encodes or decodes the ID.
 func (id *StreamID) Record(r *codec.Record) {
 	r.Uvarint(&id.Ms)
 	r.Uvarint(&id.Seq)
@@ -33,7 +33,8 @@ func (id StreamID) Member() string {
 	return string(member[:])
 }
 
-// StreamIDOf returns the ID with whose Member a text begins. It is zero for "".
+// StreamIDOf decodes the ID at the start of text, which StreamID.Member has encoded. It returns the
+// zero ID for "".
 func StreamIDOf[T string | []byte](text T) StreamID {
 	var member [StreamIDBytes]byte
 	copy(member[:], text)

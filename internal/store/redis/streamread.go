@@ -13,8 +13,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// ReadEntries asks for the entries of a stream from one ID to another, both included. The element
-// of an entry is its member followed by its value. The code is NoSuchKey if the stream is absent.
+// ReadEntries asks for the entries of a stream with IDs from Min to Max, both included. Each entry
+// is one element of the reply: its encoded ID followed by its stored value (see stream.go). The
+// code is NoSuchKey if the stream is absent.
 type ReadEntries struct {
 	Name     string
 	Min, Max StreamID
@@ -22,7 +23,7 @@ type ReadEntries struct {
 	Count    uint64 // entries to return at most
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *ReadEntries) Record(r *codec.Record) {
 	r.String(&c.Name)
 	c.Min.Record(r)
@@ -31,7 +32,7 @@ func (c *ReadEntries) Record(r *codec.Record) {
 	r.Uvarint(&c.Count)
 }
 
-// Fields returns its name.
+// Fields declares the one name that the operation touches.
 func (c *ReadEntries) Fields() []operation.Field { return onlyName(&c.Name) }
 
 // RankAfter returns the number of entries up to and including an ID.
@@ -56,8 +57,9 @@ func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool
 	return execution.OK
 }
 
-// MayDecode takes room in the reply for each field and value of an entry, because a script gets
-// them all at once. A connection decodes an entry while it sends it.
+// MayDecode charges the reply for each field and value of an entry, and reports whether they fit.
+// Only a script needs this, because it receives them all decoded at once. A connection decodes an
+// entry while it sends it.
 func MayDecode(x *Execution, entry string) bool {
 	x.Stretch(RoomOfEntry(x, entry))
 	return x.ChargeBytes(execution.Returned, roomOfFields(entry))
@@ -68,7 +70,7 @@ func roomOfFields(entry string) int {
 	return int(count) * keyspace.TouchCost
 }
 
-// RoomOfEntry returns the room that an entry takes in a reply.
+// RoomOfEntry returns the number of bytes that an entry counts towards the limit on a reply.
 func RoomOfEntry(x *Execution, entry string) int {
 	room := StreamIDBytes + len(entry) + keyspace.TouchCost
 	if x.InScript {
@@ -77,8 +79,8 @@ func RoomOfEntry(x *Execution, entry string) int {
 	return room
 }
 
-// fitting returns the first entries of a range, as many as the reply has spare room for. If
-// atLeastOne, that includes the first entry whatever its size.
+// fitting returns the longest prefix of the range s whose entries fit into Budget.SpareRoom. If
+// atLeastOne is true, the result includes the first entry whatever its size.
 func fitting(x *Execution, d *keyspace.Dict, s Ranks, atLeastOne bool) Ranks {
 	room, count := x.SpareRoom(), 0
 	Walk(d, s, false, func(_, entry string) bool {
@@ -103,14 +105,16 @@ func readEntries(x *Execution, _ *statemachine.Context, q ReadEntries) (r Reply)
 	return r
 }
 
-// ReadStreams asks for the entries after a position in each of some streams. Reply.Size is how many
-// streams have any. Each of those has the element "COUNT NAME", followed by so many entries as in
-// ReadEntries. If none has any, Reply.Values has the Head of each stream with AtEnd.
+// ReadStreams asks for the entries after a position in each of several streams. Reply.Size is the
+// number of streams that have such entries. For each of these streams, Reply.Values has the element
+// "COUNT NAME", followed by COUNT entries in the format of ReadEntries. If no stream has such
+// entries, Reply.Values instead has the last ID (Dict.Head) of each stream whose position is AtEnd.
 type ReadStreams struct {
 	NoFields
 	From  []Position
 	Count uint64 // entries of each stream to return at most; 0: all
-	// Waiting takes a name of another type for absent, as a client does once it is blocked.
+	// Waiting treats a name that holds another type as absent, instead of failing. A client behaves
+	// this way once it is blocked.
 	Waiting bool
 }
 
@@ -118,24 +122,24 @@ type ReadStreams struct {
 type Position struct {
 	Name  string
 	After StreamID
-	AtEnd bool // in place of After
+	AtEnd bool // the position is the end of the stream, and After is ignored
 }
 
-// Record is its encoding.
+// Record encodes or decodes the position.
 func (p *Position) Record(r *codec.Record) {
 	r.String(&p.Name)
 	p.After.Record(r)
 	r.Bool(&p.AtEnd)
 }
 
-// Record is its encoding.
+// Record encodes or decodes the operation's arguments.
 func (c *ReadStreams) Record(r *codec.Record) {
 	codec.List(r, &c.From)
 	r.Uvarint(&c.Count)
 	r.Bool(&c.Waiting)
 }
 
-// Names returns the names that it touches.
+// Names returns the names that the operation touches.
 func (c *ReadStreams) Names() []string {
 	names := make([]string, len(c.From))
 	for i, p := range c.From {
@@ -197,13 +201,15 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	return r
 }
 
-// FoundNoEntries is the Description.Empty of ReadStreams.
+// FoundNoEntries reports whether an encoded reply to ReadStreams is successful but has no entries.
+// It is that operation's Description.Empty.
 func FoundNoEntries(reply []byte) bool {
-	r, _ := execution.DecodeReply(reply) // this node has encoded it
+	r, _ := execution.DecodeReply(reply) // cannot fail, because this node has encoded the reply
 	return r.Code == execution.OK && r.Size == 0
 }
 
-// MaxStreams bounds the streams of one XREAD. A blocked one looks at all whenever one has changed.
+// MaxStreams limits the number of streams in one XREAD, because a blocked XREAD checks all its
+// streams whenever one of them changes.
 const MaxStreams = 10_000
 
 // ErrUnbalanced is the reply to a read whose numbers of streams and IDs differ.
@@ -215,7 +221,7 @@ func BlockInScript(name []byte) error {
 	return ReplyError("ERR " + string(name) + " command is not allowed with BLOCK option from scripts")
 }
 
-// WokenCount is the COUNT of an XREAD without one that has had to wait, as in Redis.
+// WokenCount is the default COUNT of an XREAD that has blocked and is then woken, as in Redis.
 const WokenCount = 1000
 
 // ErrManyStreams is the reply to a read of more than MaxStreams streams.

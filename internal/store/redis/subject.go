@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/resp"
 )
 
-// Subject identifies a command in reports for the operator, without its values. Its strings are
-// short, and may be empty.
+// Subject identifies a command in reports for the operator, without including the command's values.
+// Its strings are short, and may be empty.
 type Subject struct {
 	Script string // the digest of the command's script
 	Key    string // the command's first key

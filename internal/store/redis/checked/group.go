@@ -11,7 +11,7 @@ import (
 
 // The prices of consumer groups, in steps.
 const (
-	groupSteps   = 150 // to find a group, and again to save it
+	groupSteps   = 150 // to find a consumer group, and again to save it
 	PendingSteps = 150 // to add, change or delete a pending entry, which is in two trees
 	dropSteps    = 50  // for each pending entry of a deleted consumer
 	ListSteps    = 30  // for each group, consumer or pending entry that a search visits
@@ -21,7 +21,7 @@ const (
 // quota. Each entry becomes pending and so adds data, and the quota allows only a little growth.
 const maxReadAtQuota = 1000
 
-// Group is a consumer group with its stream, either of which may be absent.
+// Group holds a consumer group and its stream, either of which may be absent.
 type Group struct {
 	*keyspace.Group
 	Stream *keyspace.Dict

@@ -86,7 +86,7 @@ func (c *Call) Difference(sources []redis.WeightedSource) iter.Seq2[string, floa
 	}
 }
 
-// Combine adds the union or the intersection of some sources to a result.
+// Combine adds the union or the intersection of the sources to result, as selected by how.
 func (c *Call) Combine(
 	how *redis.CombineScored, sources []redis.WeightedSource, result redis.ScoredResult,
 ) {

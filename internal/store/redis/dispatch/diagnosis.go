@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// StartLap begins to time an operation of either protocol, unless it is a short push or SET. Those
-// cannot be slow, and two readings of the clock would be a noticeable part of their cost.
+// StartLap begins to time an operation of either protocol, unless it is a short push or SET. These
+// two cannot be slow, and reading the clock twice would be a noticeable part of their cost.
 func StartLap(x *Execution, o *execution.Operation, encoded []byte) execution.Lap {
 	if o == nil || !o.Read && len(encoded) < 4<<10 &&
 		(execution.KindOf(o) == native.KindPush || execution.KindOf(o) == native.KindPutKey) {
@@ -18,8 +18,8 @@ func StartLap(x *Execution, o *execution.Operation, encoded []byte) execution.La
 	return x.Stopwatch.Start()
 }
 
-// SubjectOf returns the subject of an encoded operation of either protocol. For a transaction or a
-// pipeline it is the subject of the first step.
+// SubjectOf returns the script and the first key (redis.Subject) of an encoded operation of either
+// protocol. For a transaction or a pipeline, it returns the subject of the first step.
 func SubjectOf(o *execution.Operation, encoded []byte) (s redis.Subject) {
 	a, err := o.Decode(encoded)
 	if err != nil {

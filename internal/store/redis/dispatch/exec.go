@@ -132,7 +132,8 @@ func execPipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r
 	cost := x.Cost
 	execStep(x, ctx, step, false, r)
 	if x.Scripts.TrialExceeded && x.Scripts.Changed && !x.Overdrawn(0) {
-		budget.Scripts.Steps += x.Scripts.Steps // counts earlier scripts twice, as released versions do
+		// This counts the steps of earlier scripts twice. Released versions do the same.
+		budget.Scripts.Steps += x.Scripts.Steps
 		x.Budget = budget
 		x.Cost = cost
 		x.RollBack(before)

@@ -26,16 +26,17 @@ var Commands = slices.Concat(planned.Commands, handlers.Commands, scripting.Comm
 // Their first byte has execution.RedisBit. Apart from that bit, an operation that HTTP also offers
 // is encoded as in native.Operations, and has the same reply, so a retry may use either protocol.
 //
-// Each operation is atomic: it makes all checks, including those of its limits, before its first
-// change.
+// Each operation is atomic. Most make all checks, including those of their limits, before their
+// first change. A handler, a script or a transaction is instead rolled back if it reaches a limit.
 var Operations = newOperations(declareExec(),
 	redis.DeclareRead(redis.KindReadExec, "readExec", readExec))
 
 // stepOperations has the operations that may be a step of an Exec: all but Exec and ReadExec.
 var stepOperations = newOperations()
 
-// newOperations returns the set of all operations, with the given forms of Exec. The simulator
-// draws operations by index, so a change of their order changes the run of every seed.
+// newOperations returns the set of all operations, with execs as the declarations of Exec and
+// ReadExec. The simulator picks operations by their index, so reordering them changes the run of
+// every seed.
 func newOperations(execs ...*execution.Operation) *execution.Set {
 	return operation.NewSet(slices.Concat(
 		redis.TypeOperations,

@@ -6,7 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// This file takes apart a pipeline in the log, for an undo. A command that writes is one step.
+// This file splits a logged pipeline into its steps, for an undo. Each command of the pipeline that
+// writes is one step.
 
 func decodePipeline(command []byte) *Exec {
 	if o := WriteOf(command); o != nil && execution.KindOf(o) == redis.KindExec {
@@ -25,7 +26,8 @@ func PipelineSteps(command []byte) [][]byte {
 	return nil
 }
 
-// CutPipeline returns a pipeline with only its first steps.
+// CutPipeline returns an encoded pipeline, shortened to the given number of steps. command must be
+// a pipeline.
 func CutPipeline(command []byte, steps int) []byte {
 	c := decodePipeline(command)
 	c.Steps = c.Steps[:steps]

@@ -7,9 +7,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// View is the store as it was at a read whose reply was too large or too costly to be built between
-// two entries. It keeps that state in memory. It is not safe for concurrent use, but any goroutine
-// may use it while the store changes.
+// View is a frozen copy of the store, taken for a read whose reply was too large or too costly to
+// build between two log entries. It keeps that state in memory. A View is not safe for concurrent
+// use, but one goroutine may use it while another changes the store.
 type View struct {
 	x   Execution
 	ctx statemachine.Context
@@ -28,14 +28,15 @@ func NewView(x *Execution, ctx *statemachine.Context) *View {
 	return v
 }
 
-// Query answers a query other than ReadExec without limits. It passes the elements of a Range, Find
-// or Scan to each, in place of Reply.Values. If each returns false or stopped returns true, the
-// query ends with a code other than OK.
+// Query answers any query except a ReadExec, without the usual limits on a read. It streams the
+// elements of a reply, as for a Range, Find or Scan, by calling the function each, instead of
+// collecting them in Reply.Values. If each returns false or stopped returns true, the query ends
+// with a code other than OK.
 func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) Reply {
 	scripts := v.x.Scripts
 	v.x.Pages = execution.Pages{}
 	r := v.attempt(query, each, stopped)
-	if v.x.Pages.Large && redis.LimitOf(&r) != "" { // only a script has such pages
+	if v.x.Pages.Large && redis.LimitOf(&r) != "" { // in a View, only a script sets Pages.Large
 		v.x.Scripts = scripts
 		v.x.Pages.Cut = true
 		r = v.attempt(query, each, stopped)
@@ -50,7 +51,8 @@ func (v *View) attempt(query []byte, each func([]byte) bool, stopped func() bool
 		return Reply{Code: execution.BadRequest}
 	}
 	v.x.Select(operation.DatabaseOf(query))
-	// These limits hold only for scripts, and for work and memory that the data does not bound.
+	// These limits apply only to scripts, and to work and memory that the size of the stored data does
+	// not bound.
 	v.x.Cost, v.x.OutOfMemory = 0, false
 	v.x.SetLimits(redis.ConfiguredLimits(&v.x, &v.ctx, 0))
 	wasStopped := false

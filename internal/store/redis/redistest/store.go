@@ -17,7 +17,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// WordsOf splits a command with a handler at its spaces.
+// WordsOf splits a command line at its spaces, and returns the request that runs the command's
+// handler.
 func WordsOf(command string) handlers.Words {
 	a := bytes.Fields([]byte(command))
 	return handlers.Words{Command: string(a[0]), Arguments: a[1:]}
@@ -78,7 +79,7 @@ func (s *Store) MustDo(request any) execution.Reply {
 	return r
 }
 
-// Reserve gives out items of a list, with the IDs from 1 to count.
+// Reserve leases count items of a list, with the lease IDs 1 to count.
 func (s *Store) Reserve(name string, count int) {
 	for id := range uint64(count) {
 		k, _ := s.X.Stack(name)
@@ -99,7 +100,7 @@ func MultiOf(count int, requests ...any) (multi dispatch.Exec) {
 	return multi
 }
 
-// FillSet adds the numbers from one up to another to a set.
+// FillSet adds the numbers in [from, to) to a set.
 func (s *Store) FillSet(name string, from, to int) {
 	c := redis.SetMembers{Typed: redis.Typed{Name: name, Type: keyspace.Set}}
 	for i := from; i < to; i++ {
