@@ -28,8 +28,8 @@ func CursorOf(name string) uint64 {
 
 func isAnchor(cursor uint64) bool { return cursor%anchorGap == 0 }
 
-// anchors indexes the anchors among the names of one type. Its keys are a cursor and its name. It
-// follows from the names, so it is neither hashed nor written to snapshots.
+// anchors indexes the anchors among the names of one type. Each key is a cursor followed by its
+// name. The index can be rebuilt from the names, so it is neither hashed nor written to snapshots.
 type anchors struct{ undoRows }
 
 func cursorKey(cursor uint64) string { return string(binary.BigEndian.AppendUint64(nil, cursor)) }
@@ -58,8 +58,9 @@ func (a *anchors) find(cursor uint64) string {
 	return ""
 }
 
-// NameOfCursor returns the name with a prefix that a cursor stands for, or "" if it is gone. It
-// passes the cost of each step of a search to spend, and gives up if that returns false.
+// NameOfCursor returns the name that has the given cursor and prefix, or "" if that name is gone.
+// If it has to search, it passes the cost of each step to spend, and gives up with ok false if
+// spend returns false.
 func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int) bool) (
 	name string, ok bool,
 ) {
@@ -87,7 +88,8 @@ func (e *Editor) NameOfCursor(cursor uint64, prefix string, spend func(cost int)
 	return "", true
 }
 
-// MayBeginPage reports whether every node can find a name by its cursor.
+// MayBeginPage reports whether a page of SCAN may begin at name, which requires that every node can
+// find the name by its cursor.
 func (e *Editor) MayBeginPage(name string) bool {
 	all, _ := e.Count()
 	return !e.Rules.ScanAnchors || isAnchor(CursorOf(name)) || all <= maxSmallScan

@@ -5,9 +5,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// WATCH needs the op of each name's last change. Each object that can change has that op.
-// Absent names cannot have a row each, so they share a fixed number of buckets, by their hashes.
-// Two names in one bucket may make an EXEC fail needlessly, which is harmless.
+// WATCH needs the op of each name's last change. An object that can change stores that op itself.
+// Deleted names cannot have a row each, so they are hashed into a fixed number of buckets, and each
+// bucket stores the op of its last deletion. Two names in one bucket may make an EXEC fail
+// needlessly, which is harmless.
 
 const (
 	deletionBuckets = 1 << 16
@@ -19,7 +20,7 @@ func bucketOf(name string) uint64 {
 	return statemachine.HashString(deletionSeed, name) % deletionBuckets
 }
 
-// track sets an object's op of its last change to that of the command.
+// track sets changedAt, the op of an object's last change, to the op of the current command.
 func (e *Editor) track(changedAt *uint64) {
 	if e.Rules.TracksChanges {
 		*changedAt, e.tracked = e.Op, true

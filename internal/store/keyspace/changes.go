@@ -9,7 +9,8 @@ import (
 )
 
 // Change is a put, a deletion or an expiry of a key in database 0. Its key and a short value share
-// chunks of memory with the changes before and after it. To keep it without those, use Detached.
+// chunks of memory with neighbouring changes. To keep a Change without keeping those chunks, use
+// Detached.
 type Change struct {
 	Op    uint64
 	Part  uint64 // numbers the changes of one op, from 1
@@ -51,8 +52,8 @@ type Observer interface {
 // Observe sets the observer. Call it before the first command.
 func (e *Editor) Observe(o Observer) { e.observer = o }
 
-// Keyspace.lastChange is replicated: by it a node that restores a snapshot knows whether its
-// watchers have missed a change.
+// hashOfLastChange returns the share of Keyspace.lastChange in the hash. That field is replicated,
+// so that a node that restores a snapshot can detect whether its watchers have missed a change.
 func hashOfLastChange(op uint64) uint64 {
 	const seed = 0x68697374 // "hist"
 	if op == 0 {
@@ -61,7 +62,8 @@ func hashOfLastChange(op uint64) uint64 {
 	return statemachine.Mix(seed, op)
 }
 
-// copyToNote returns a copy of a value for note, unless the change will have no observer.
+// copyToNote returns a copy of value to pass to note, or nil if no observer will receive the
+// change.
 func (e *Editor) copyToNote(value []byte) []byte {
 	switch {
 	case e.observer == nil || e.selected != 0:
@@ -76,7 +78,8 @@ func (e *Editor) copyToNote(value []byte) []byte {
 	return value
 }
 
-// note records a change. It keeps value.
+// note records a change of a key for the observer, and a deletion or an expiry also for WATCH. It
+// keeps value without copying it.
 func (e *Editor) note(event Event, key string, value []byte) {
 	if event != Put {
 		e.bury(key)
@@ -110,7 +113,7 @@ func (e *Editor) Publish() {
 	e.gap, e.changes = false, emptied(e.changes)
 }
 
-// Replace makes the editor work on other data. If it is restored, the observer learns that.
+// Replace makes the editor work on d. If restored is true, it calls the observer's Restored.
 func (e *Editor) Replace(d *Databases, restored bool) {
 	*e = Editor{Databases: d, Keyspace: d.byNumber[0], observer: e.observer, lateness: e.lateness}
 	e.Rules = rules.Of(0) // until Begin selects the rules of an entry
@@ -118,9 +121,10 @@ func (e *Editor) Replace(d *Databases, restored bool) {
 	e.Publish()
 }
 
-// Succeed continues the keyspace in a restored cluster. Reserved items return to their stacks, also
-// those that have reached their maximum of deliveries: their consumers have not failed. Watches can
-// begin only from here on, because the old cluster may have reported changes that are now undone.
+// Succeed prepares the keyspace for a cluster that was restored from it. Reserved items return to
+// their stacks, even if they have reached their maximum of deliveries, because their consumers have
+// not failed. Watches can begin only from here on, because the old cluster may have reported
+// changes that are now undone.
 func (e *Editor) Succeed() {
 	for e.stacks.leases.Len() > 0 {
 		name := string(e.stacks.leases.First())

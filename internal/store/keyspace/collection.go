@@ -8,7 +8,7 @@ type collection interface {
 	init()
 	// shared returns the part that all collections have.
 	shared() *base
-	// traits returns what is the same for all objects.
+	// traits returns the properties that all objects of the type share.
 	traits() traits
 
 	// find fills in an empty Object, and reports whether the name exists.
@@ -21,15 +21,17 @@ type collection interface {
 	// The next four methods are not called for a permanent type, and only with a name that exists.
 
 	remove(e *Editor, name string, why Event)
-	// rename gives an object another name, with its deadline, in place of what has that name.
+	// rename moves an object, with its deadline, to the name of to, and replaces any object that has
+	// that name.
 	rename(e *Editor, from string, to Object)
 	setDeadline(e *Editor, name string, expires uint64)
 	// clear removes all objects in constant time. The caller clears the base and the deadlines.
 	clear()
 
-	// fork makes the collection a fork of itself. A copy from before may only be read.
+	// fork makes later changes copy-on-write, so that they do not affect a copy of the collection that
+	// was made before the call. That copy may only be read.
 	fork()
-	// freeze makes such a copy safe for reads on another goroutine.
+	// freeze is called on a copy from before a fork, and makes it safe to read on another goroutine.
 	freeze()
 	// format returns the lowest format of a snapshot that can hold the collection.
 	format() byte
@@ -56,18 +58,18 @@ type sums struct {
 
 func (b *base) shared() *base { return b }
 
-// Object is what a name stands for. The zero Object, with a name, stands for nothing. Its fields
-// are valid until the next change.
+// Object describes the object that has a name. If there is no such object, all fields but Name are
+// zero. The fields are valid until the next change.
 type Object struct {
 	Name    string
 	Type    Type
 	Expires uint64 // log time, ms; 0: never
 	Size    uint64 // the length of its value, or the number of its items
-	Bytes   uint64 // what it counts in Databases.Bytes, roughly
+	Bytes   uint64 // roughly its share of Databases.Bytes
 
-	Empty     bool // it is a container without items, which Redis takes for absent
+	Empty     bool // it is a container without items, which Redis treats as absent
 	Permanent bool // it is never changed or deleted
-	// CopyBytes is how much a change of its name or deadline copies.
+	// CopyBytes is how many bytes are copied if the object's name or deadline changes.
 	CopyBytes int
 
 	Value    []byte // of a Key or a Decision
@@ -76,5 +78,5 @@ type Object struct {
 	List     *List  // of a Stack
 
 	changedAt uint64     // the op of its last change
-	in        collection // nil if it stands for nothing
+	in        collection // its collection; nil if the object does not exist
 }

@@ -1,11 +1,12 @@
 package keyspace
 
-// deletions maps the rows up to maxDeletionRow to numbers. A job deletes a dozen names, so it is a
-// radix tree, which needs no search. A copy is a fork once one of the two has a higher generation.
+// deletions maps row numbers up to maxDeletionRow to values, such as the op of a bucket's last
+// deletion (changeops.go). It is a radix tree, which needs no search, because a single job deletes
+// a dozen names. To fork it, copy the struct and raise the generation of the copy that will change.
 type deletions struct {
 	branches   [maxDeletionRow/(radix*radix) + 1]*deletionBranch
 	length     int
-	generation uint64 // of the nodes that it may change
+	generation uint64 // nodes of this generation may be changed in place
 	epoch      uint64 // see undoLog
 }
 
@@ -48,7 +49,7 @@ func (d *deletions) all(yield func(row, value uint64) bool) {
 	}
 }
 
-// ownLeaf returns the leaf of a row, to be changed.
+// ownLeaf returns the leaf of a row for writing. It first copies nodes that a fork may share.
 func (d *deletions) ownLeaf(row uint64) *deletionLeaf {
 	b := &d.branches[row/(radix*radix)]
 	if *b == nil || (*b).generation != d.generation {

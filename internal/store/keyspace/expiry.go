@@ -7,10 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// LongestTTL keeps sums of times from overflowing, in ms.
+// LongestTTL is the maximum TTL, in ms. It keeps sums of times from overflowing.
 const LongestTTL = 1 << 62
 
-// Bounds on the expiry that one entry begins with: objects and leases, and their cost.
+// Each entry begins by expiring objects and leases. These constants limit their number, and the
+// cost of that work.
 const (
 	MaxExpired    = 1024
 	maxExpiryCost = 4 << 20
@@ -23,7 +24,8 @@ func splitDue(due []byte) (at uint64, of Type, name string) {
 	return binary.BigEndian.Uint64(due), Type(due[dueHeadBytes-1]), string(due[dueHeadBytes:])
 }
 
-// schedule notes when an object or a lease is due, or with -1 that it is not any more.
+// schedule adds the deadline at of an object or a lease to k.due if times is 1, and removes it if
+// times is -1. A deadline of 0 means none, and is ignored.
 func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	if at == 0 {
 		return
@@ -38,7 +40,7 @@ func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	k.dueBytes += uint64(times) * uint64(len(due)+rowBytes)
 }
 
-// Due returns the log time at which Expire has work next, or 0 if it never has.
+// Due returns the log time at which Expire next has work, or 0 if nothing is scheduled.
 func (d *Databases) Due() uint64 {
 	at, _ := d.firstExpiry()
 	at = earlier(at, firstTime(&d.byNumber[0].stacks.keptTimers.Packed))
@@ -74,11 +76,11 @@ func (k *Keyspace) nextExpiry() uint64 {
 // Volatile returns the number of objects that have a deadline.
 func (k *Keyspace) Volatile() int { return k.due.Len() - k.stacks.leases.Len() }
 
-// Expired reports whether a deadline has passed; 0 is none.
+// Expired reports whether a deadline has passed. A deadline of 0 never passes.
 func (e *Editor) Expired(deadline uint64) bool { return deadline > 0 && deadline <= e.Now }
 
-// Overdue yields a cost for each object and lease that has expired and awaits its removal, and
-// whether it is an object that is not empty.
+// Overdue iterates over the objects and leases that have expired but are not yet removed. For each
+// it yields the cost of visiting it, and whether it is a non-empty object.
 func (e *Editor) Overdue() iter.Seq2[int, bool] {
 	return func(yield func(cost int, filled bool) bool) {
 		for due := range e.due.All() {
@@ -95,9 +97,9 @@ func (e *Editor) Overdue() iter.Seq2[int, bool] {
 	}
 }
 
-// Expire deletes objects whose time is over, and ends such leases, in the order of their deadlines.
-// Each takes an op. Delayed items, kept names and the refills of rate limits come last. What
-// passes the bounds is left to later entries.
+// Expire deletes expired objects and ends expired leases, in the order of their deadlines. Each
+// uses one op. It then delivers the delayed items that are due, expires kept names, and refills
+// rate limits. Work beyond the limits of one entry, such as MaxExpired, is left to later entries.
 func (e *Editor) Expire(ctx *statemachine.Context) {
 	e.Begin(ctx)
 	if !e.Rules.BoundedExpiry {
@@ -117,15 +119,16 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 // CountDeadline notes that the command has set a deadline.
 func (e *Editor) CountDeadline() { e.deadlines++ }
 
-// KeepUp expires one overdue row for each deadline that the command has set, under the command's
-// op. So clients cannot create keys faster than they are removed. It may select another database.
+// KeepUp expires one overdue object or lease for each deadline that the command has set, under the
+// command's op. That keeps clients from creating expiring keys faster than they are removed. It may
+// select another database.
 func (e *Editor) KeepUp() {
 	for ; e.deadlines > 0 && e.Cost < maxExpiryCost && e.selectOverdue(); e.deadlines-- {
 		e.expireFirst()
 	}
 }
 
-// expireFirst expires the row with the earliest deadline, which has passed.
+// expireFirst expires the object or lease with the earliest deadline, which must have passed.
 func (e *Editor) expireFirst() {
 	if _, of, name := splitDue(e.due.First()); of == leaseRow {
 		e.endLease(name)

@@ -8,12 +8,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// What a group, a consumer and a pending entry count in Keyspace.Bytes, besides the names.
+// These are the sizes, in Databases.Bytes, of a consumer group, a consumer and a pending entry,
+// without their names.
 const groupBytes, consumerBytes, PendingBytes = 512, 256, 128
 
 const groupSeed = 0x67726f7570 // "group"
 
-// UnknownRead is the Group.Read of a group whose position has no known count.
+// UnknownRead is the value of Group.Read if the number of entries up to Group.LastID is unknown.
 const UnknownRead = -1
 
 // Group is a consumer group of a stream. IDs are members of the stream, and times are log times,
@@ -26,12 +27,12 @@ type Group struct {
 }
 
 type groupState struct {
-	LastID string // of the last entry that was delivered
+	LastID string // the ID of the last entry that was delivered
 	Read   int64  // how many entries the stream has had up to LastID, or UnknownRead
 
 	consumers   *groupTree[Consumer]
 	pending     *groupTree[Pending]
-	bytes, hash uint64 // as of Save
+	bytes, hash uint64 // the size and the hash at the last Save
 }
 
 func (g groupState) weight(string) (bytes, hash uint64) { return g.bytes, g.hash }
@@ -40,7 +41,7 @@ func (g groupState) weight(string) (bytes, hash uint64) { return g.bytes, g.hash
 type Consumer struct {
 	Name   string
 	SeenAt int64
-	ids    *groupTree[owned] // an index of groupState.pending
+	ids    *groupTree[owned] // the IDs of its entries in groupState.pending
 }
 
 func (c Consumer) weight(name string) (bytes, hash uint64) {
@@ -67,7 +68,7 @@ func (p Pending) weight(id string) (bytes, hash uint64) {
 	return PendingBytes, statemachine.Mix(statemachine.Mix(hash, uint64(p.DeliveredAt)), p.Deliveries)
 }
 
-// Save puts the group into its stream.
+// Save stores the consumer group in its stream's Dict.
 func (g *Group) Save() {
 	d := g.d
 	g.LastID = fullID(g.LastID)
@@ -94,7 +95,8 @@ func (g *Group) Consumer(name string) (Consumer, bool) { return treeGet(g.consum
 // Consumers yields the consumers in the order of their names.
 func (g *Group) Consumers() iter.Seq2[string, Consumer] { return treeFrom(g.consumers, "") }
 
-// SetConsumer sets the time at which a consumer was last seen. It creates one that is absent.
+// SetConsumer sets the time at which a consumer was last seen, and creates the consumer if it does
+// not exist.
 func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
 	c, found := g.Consumer(name)
 	if !found {
@@ -105,8 +107,8 @@ func (g *Group) SetConsumer(name string, seenAt int64) Consumer {
 	return c
 }
 
-// DeleteConsumer deletes a consumer with its pending entries. It takes time for each of those,
-// unless the group has no others.
+// DeleteConsumer deletes a consumer and its pending entries. The time grows with the number of
+// those entries, unless they are all of the group's pending entries.
 func (g *Group) DeleteConsumer(c Consumer) {
 	u := g.d.in.undo
 	if g.consumers = treeWithout(g.consumers, u, c.Name); c.PendingCount() == g.PendingCount() {
@@ -158,7 +160,7 @@ func (g *Group) SetPending(id string, p Pending) {
 	} else if !found && g.PendingCount() >= maxLeasesAtCeiling {
 		g.d.e.Effect.manyPending = true
 	}
-	p.Consumer = c.Name // all entries share its memory
+	p.Consumer = c.Name // so that the consumer's entries share one string
 	g.pending = treeWith(g.pending, u, id, p)
 	g.setIDs(c, treeWith(c.ids, u, id, owned{}))
 }

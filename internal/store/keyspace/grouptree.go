@@ -9,12 +9,14 @@ import (
 
 // weighed is a value of a groupTree.
 type weighed interface {
-	// weight returns what the value adds to the sums, which must not depend on later changes.
+	// weight returns what the value adds to the tree's size and hash. The result must stay the same
+	// for as long as the value is in the tree.
 	weight(key string) (bytes, hash uint64)
 }
 
-// groupTree is an ordered map with sums, which is forked and rolled back like a dictTree. Values
-// may point to other such trees. nil is empty. A change returns the tree to use from then on.
+// groupTree is an ordered map for the state of consumer groups. It maintains its size and hash, and
+// is forked and rolled back like a dictTree. Its values may point to other groupTrees. A nil tree
+// is empty. treeWith and treeWithout return the tree that the caller must use from then on.
 type groupTree[V weighed] struct {
 	rows        btree.Map[string, V]
 	epoch       uint64 // see undoLog
@@ -59,7 +61,7 @@ func treeOwn[V weighed](t *groupTree[V], u *undoLog) *groupTree[V] {
 	return t
 }
 
-// treeWith sets a key, which it keeps.
+// treeWith sets a key, and returns the tree to use from then on. It stores key without copying it.
 func treeWith[V weighed](t *groupTree[V], u *undoLog, key string, v V) *groupTree[V] {
 	t = treeOwn(t, u)
 	old, found := treePut(t, key, v)

@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// MaxImports bounds the records of imports, which do not count towards the quota. Beyond it the
-// oldest is dropped, a finished one first. Changing it needs a cluster version.
+// MaxImports limits the number of import records, which do not count towards the quota. At the
+// limit, the oldest finished record is dropped, or the oldest of all if none is finished. Changing
+// it needs a cluster version.
 const MaxImports = 16_384
 
 // importsTag precedes the records of imports in a snapshot, after the scripts.
@@ -18,7 +19,7 @@ const importsTag Type = 22
 // ImportRecord is the state of the imports of one input.
 type ImportRecord struct {
 	Progress   string // encoded by package importer; "" unless an import is unfinished
-	ChangedAt  uint64 // an op
+	ChangedAt  uint64 // the op of the record's last change
 	FinishedAt uint64 // the op at which an import last finished, or 0
 }
 
@@ -30,8 +31,8 @@ func (r *ImportRecord) age() uint64 {
 	return r.ChangedAt | 1<<63
 }
 
-// imports has the records, which all databases share. Each change forks the maps, so a copy of the
-// struct never changes.
+// imports holds the import records, which all databases share. Each change forks the maps, so a
+// copy of the struct never changes.
 type imports struct {
 	byID  btree.Map[string, ImportRecord]
 	byAge btree.Map[uint64, string]
@@ -39,8 +40,8 @@ type imports struct {
 	sum   uint64 // of the hashes of the records
 }
 
-// Import returns the record with an ID. If there is none, it returns the zero record, and the op
-// up to which there may have been one.
+// Import returns the record with an ID. If there is none, it returns the zero record and
+// droppedUntil: a record whose last change was at or before that op may have been dropped.
 func (d *Databases) Import(id string) (r ImportRecord, droppedUntil uint64) {
 	if r, found := btree.Get(&d.imports.byID, id); found {
 		return r, 0
@@ -58,7 +59,8 @@ func (e *Editor) SetImport(id string, r ImportRecord) {
 		_, oldest, _ := btree.Min(&s.byAge)
 		s.floor = max(s.floor, s.remove(oldest).ChangedAt)
 	}
-	r.ChangedAt, e.byNumber[0].tracked = e.Op, true // as after a restore of dictsFormat
+	// Set tracked, as a node does that restores a snapshot with imports (dictsFormat).
+	r.ChangedAt, e.byNumber[0].tracked = e.Op, true
 	s.add(strings.Clone(id), r)
 }
 

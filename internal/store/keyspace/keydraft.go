@@ -8,15 +8,16 @@ import (
 
 // Snapshots and watchers share a long value, so a change within it needs a copy. From cluster
 // version api.DraftsSince on, that copy is a draft until the end of the request: nothing shares it
-// yet, so later changes are made in place, and it is hashed only once. Watchers get one change for
-// a draft, which has its last value.
+// yet, so later changes are made in place. At the end of the request the draft is sealed: it is
+// hashed, once, and becomes an ordinary long value. Watchers get one change for a draft, which has
+// its last value.
 
 // draft marks a longValue that the current request has copied.
 type draft struct {
 	database int
 	name     string
 	epoch    uint64 // of the undoLog, when the copy was made
-	change   int    // its index in journal.changes, or one of the constants below
+	change   int    // the index of its Put in journal.changes, or a constant below
 }
 
 const (
@@ -24,19 +25,20 @@ const (
 	changeNotObserved = -2 // its change has no observer
 )
 
-// Patch is some bytes that replace those at an offset of a string.
+// Patch overwrites a part of a key's value: Bytes replaces the bytes from Offset on.
 type Patch struct {
 	Offset int
 	Bytes  []byte
 }
 
-// CanPatch reports whether Patch accepts an object.
+// CanPatch reports whether Editor.Patch can be used on an object, which must be a key with a long
+// value.
 func (e *Editor) CanPatch(o *Object) bool {
 	return e.Rules.CopiesOnce && o.Type == Key && o.CopyBytes < len(o.Value)
 }
 
-// PatchCopyBytes returns how many bytes Patch copies or adds for a value of a new length, besides
-// the patches.
+// PatchCopyBytes returns how many bytes Editor.Patch would copy or append to give the value of o
+// the given length. It does not count the patches themselves.
 func (e *Editor) PatchCopyBytes(o *Object, length int) int {
 	if e.keys.get(o.Name).long.draft == nil {
 		return length
@@ -70,7 +72,7 @@ func (e *Editor) Patch(o *Object, length int, patches ...Patch) {
 	e.keys.set(e, o.Name, &k)
 }
 
-// noteLong records the Put of a long value. A draft has only one.
+// noteLong records the Put of a long value. For a draft, only the first Put is recorded.
 func (e *Editor) noteLong(name string, v longValue) {
 	d := v.draft
 	if d != nil && d.change != changeNotNoted {
@@ -88,7 +90,7 @@ func (e *Editor) noteLong(name string, v longValue) {
 	}
 }
 
-// updateChange gives the change of a draft the draft's present value.
+// updateChange sets the value in a draft's recorded Change to the draft's current bytes.
 func (e *Editor) updateChange(v longValue) {
 	if v.draft != nil && v.draft.change >= 0 {
 		e.changes[v.draft.change].Value = v.bytes

@@ -21,12 +21,12 @@ const (
 // watchers share them. A draft is the exception: see keydraft.go.
 type longValue struct {
 	bytes     []byte
-	chunkHash uint64 // of all whole chunks; meaningless in a draft
-	draft     *draft // nil unless it is one
+	chunkHash uint64 // the hash of all whole chunks; meaningless in a draft
+	draft     *draft // nil unless the value is a draft
 }
 
-// append returns the value with more bytes. It uses the spare capacity of v, so of two results for
-// one v only the later is valid; the earlier must have been rolled back.
+// append returns v extended by more. It writes into the spare capacity of v, so a second append to
+// the same v overwrites the result of the first. That is safe only if the first was rolled back.
 func (v longValue) append(more []byte) longValue {
 	hashed := v.hashedBytes()
 	v.bytes = append(v.bytes, more...)
@@ -36,7 +36,7 @@ func (v longValue) append(more []byte) longValue {
 	return v.hashChunks(hashed)
 }
 
-// hashChunks returns the value with a chunkHash that also covers the chunks from an offset on.
+// hashChunks returns v with its chunkHash extended over the whole chunks from offset hashed on.
 func (v longValue) hashChunks(hashed int) longValue {
 	for ; hashed < v.hashedBytes(); hashed += longChunkBytes {
 		v.chunkHash = statemachine.HashBytes(v.chunkHash, v.bytes[hashed:hashed+longChunkBytes])

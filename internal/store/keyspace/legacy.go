@@ -37,8 +37,8 @@ func (e *Editor) expireAll() {
 	}
 }
 
-// cancelFromFront is CancelInGroup before cluster version 15. It deletes the first parked job, or
-// else the delayed push with the lowest ID, or else a retry.
+// cancelFromFront implements CancelInGroup before cluster version 15. It deletes the job group's
+// first parked job, or else its delayed push with the lowest ID, or else a delayed retry.
 func (e *Editor) cancelFromFront(l *List, group string) bool {
 	if l.parkedInGroup(group) > 0 {
 		l = e.Change(l)

@@ -10,12 +10,12 @@ const (
 
 // Limit bounds the deliveries of a stack to all workers together. A field of 0 sets no bound.
 type Limit struct {
-	Concurrency uint64 // the open leases
-	Rate        uint64 // the deliveries in any PerMs of log time
+	Concurrency uint64 // the maximum of open leases
+	Rate        uint64 // the maximum of deliveries in any PerMs of log time
 	PerMs       uint64
 }
 
-// Record is its encoding.
+// Record encodes or decodes the limit.
 func (l *Limit) Record(r *codec.Record) {
 	r.Uvarint(&l.Concurrency)
 	r.Uvarint(&l.Rate)
@@ -33,9 +33,10 @@ func (l Limit) Valid() bool {
 
 // limiter is a Limit with the token bucket that enforces its rate. Each delivery takes a token.
 //
-// A period can begin with a full bucket, so the bucket's size and its refill share the rate. With
-// 100 deliveries a minute, the bucket holds 11 tokens, and gets one back every 667 ms. The 90th of
-// them arrives just after the minute, so no minute has more than 100 deliveries.
+// A period can begin with a full bucket, so the bucket's size and its refill together must not
+// exceed the rate. With 100 deliveries a minute, the bucket holds 11 tokens, and gets one back
+// every 667 ms. The 90th refill arrives just after the minute, so no minute has more than 100
+// deliveries.
 //
 // The bucket counts in parts of a token, so that no rate is rounded. A token has PerMs parts, and
 // refillRate parts come back in each millisecond.
@@ -45,7 +46,7 @@ type limiter struct {
 	refilledAt uint64 // log time, ms
 }
 
-// Record is its encoding.
+// Record encodes or decodes the limit and the state of its token bucket.
 func (l *limiter) Record(r *codec.Record) {
 	l.Limit.Record(r)
 	r.Uvarint(&l.spentParts)
@@ -72,9 +73,9 @@ func (l *limiter) refill(now uint64) {
 	l.refilledAt = now
 }
 
-// inherit gives the bucket the tokens that an older bucket had at its last refill, as far as they
-// fit. It includes the fraction of the next token, so that frequent changes starve no stack. Both
-// limits need a rate.
+// inherit gives the bucket the tokens that the bucket old had at its last refill, as far as they
+// fit. It includes the fraction of the next token, so that frequent changes of the limit cannot
+// starve the stack. Both limits must have a rate.
 func (l *limiter) inherit(old *limiter) {
 	leftParts := old.burst()*old.PerMs - old.spentParts
 	fraction := leftParts % old.PerMs * l.PerMs / old.PerMs

@@ -7,7 +7,8 @@ type Message struct {
 	Payload []byte // it must not be modified
 }
 
-// AddMessage records a message of the current command, and keeps its memory. A rollback drops it.
+// AddMessage records a message of the current command, without copying its payload. A rollback
+// drops the message.
 func (e *Editor) AddMessage(m Message) { e.messages = append(e.messages, m) }
 
 // TakeMessages returns the recorded messages, and forgets them. Their command must be final.

@@ -7,7 +7,7 @@ import "hash/maphash"
 // replicated, and may include too many names, but never too few.
 type nameFilter struct {
 	types [1 << 13]typeSet // by the hash of a name
-	added [Stream + 1]int  // the names of each type since its bits were last rebuilt
+	added [Stream + 1]int  // for each type, the names added since its last rebuild
 	stale typeSet          // the types whose rebuild may be due
 }
 
@@ -31,7 +31,7 @@ func (f *nameFilter) typesOf(name string) typeSet {
 	return *f.slot(name)
 }
 
-// addName notes a new name of a collection.
+// addName adds a new name of a collection to the anchors and to the name filter.
 func (e *Editor) addName(b *base, of Type, name string) {
 	b.anchors.add(name)
 	f := e.filter
@@ -41,8 +41,8 @@ func (e *Editor) addName(b *base, of Type, name string) {
 	}
 }
 
-// rebuildFilter drops the deleted names of the types that have many of them. No checkpoint may be
-// open, because a rollback restores names.
+// rebuildFilter rebuilds the filter's bits for each type that has many deleted names, which drops
+// those names. No checkpoint may be open, because a rollback restores names.
 func (k *Keyspace) rebuildFilter() {
 	f := k.filter
 	for _, c := range k.all() {

@@ -11,8 +11,8 @@ type offer struct {
 	database int
 }
 
-// Offer notes that an object has got items for which requests may be waiting. Call it right after
-// the items were added.
+// Offer records a wake-up for the requests that may be blocked on a name, whose object has received
+// count items. Call it right after the items were added.
 func (e *Editor) Offer(name string, count int) {
 	e.pendingOffer(name).Count += count
 	e.onItemsAdded(name, uint64(count))
@@ -37,8 +37,8 @@ func (e *Editor) pendingOffer(name string) *offer {
 	return &e.offers[len(e.offers)-1]
 }
 
-// AppendOffers moves the pending offers to dst. With ifFilled it keeps only the offers for
-// the objects that still have items. It may select another database.
+// AppendOffers moves the pending offers to dst. If ifFilled is true, it drops the offers for
+// objects that no longer have items. It may select another database.
 func (e *Editor) AppendOffers(dst []statemachine.Offer, ifFilled bool) []statemachine.Offer {
 	for _, offer := range e.offers {
 		if offer.Class == GroupWaitClass && offer.Name == "" {
@@ -60,7 +60,7 @@ func (e *Editor) AppendOffers(dst []statemachine.Offer, ifFilled bool) []statema
 		}
 		if l, isLimited := e.limitedStack(offer.Name); isLimited && offer.Class == 0 {
 			offer.Limited = true
-			offer.Room = min(offer.Room, int(e.Reservable(l))) // the command may have used the room
+			offer.Room = min(offer.Room, int(e.Reservable(l))) // the command itself may have reserved some
 		}
 		offer.Name = operation.QueueName(offer.database, offer.Name)
 		dst = append(dst, offer.Offer)

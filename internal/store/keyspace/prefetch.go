@@ -1,6 +1,7 @@
 package keyspace
 
-// minPrefetchedNames is the number of keys or stacks below which they stay in the CPU's cache.
+// minPrefetchedNames is the number of keys or stacks from which Prefetch is worthwhile. Fewer stay
+// in the CPU's cache anyway.
 const minPrefetchedNames = 2048
 
 // WantsPrefetch reports whether a database is so large that Prefetch saves time.

@@ -9,10 +9,11 @@ import (
 // and rolled back if it is refused. The data has two parts:
 //
 //   - The payload is names and values. Only a command that takes an item may add to it, and only
-//     within the reserve, so that workers can drain a full queue. From version 6 on, some other
-//     writes have a separate reserve (smallreserve.go).
-//   - The overhead is revisions, deadlines, leases, groups and bodyBytes. It may grow until
-//     the data reaches the ceiling. Past that, only a few leases or pending entries can exist.
+//     within the reserve, an allowance above the quota that lets workers drain a full queue. From
+//     version 6 on, some other writes have a separate reserve (smallreserve.go).
+//   - The overhead is revisions, deadlines, leases, consumer groups and bodyBytes. It may grow
+//     until the data reaches a second limit, the ceiling. Past that, only a few leases or pending
+//     entries can exist.
 //
 // Because the two are judged apart, a command cannot trade overhead that it frees for payload.
 //
@@ -34,7 +35,8 @@ const (
 	lowWaterSeed = 0x6c6f77 // "low"
 )
 
-// Effect is what the quota needs to know of a command, besides the sizes before and after it.
+// Effect describes what a command has done. Admits uses it, with the sizes before and after the
+// command, to enforce the quota.
 type Effect struct {
 	Took     bool // it has taken an item or a member, or acknowledged an item
 	Pipeline bool // its steps are separate commands, which must not use each other's reserve
@@ -44,7 +46,7 @@ type Effect struct {
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
 	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
 	grewGroup     bool
-	manyPending   bool // it has added a pending entry to maxLeasesAtCeiling others
+	manyPending   bool // it has added a pending entry beyond maxLeasesAtCeiling
 }
 
 // AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
@@ -57,7 +59,7 @@ func (e *Editor) AtQuota(settings *api.Settings) bool {
 	return atQuota
 }
 
-// Usage is what Admits needs to know of the data before a command.
+// Usage is a measurement of the data's size. Admits compares the Usage before and after a command.
 type Usage struct {
 	bytes uint64
 	// The payload of keys, of hashes, sets and sorted sets, and of the other types. An item counts
@@ -88,8 +90,9 @@ func (d *Databases) Usage() Usage {
 	return u
 }
 
-// Admits reports whether a quota of so many bytes admits what the command has done. If not, the
-// caller must roll it back. It selects database 0.
+// Admits reports whether the command's changes are allowed under a quota, in bytes. before is the
+// Usage before the command. If it returns false, the caller must roll the command back. It selects
+// database 0.
 func (e *Editor) Admits(before Usage, quota uint64) bool {
 	e.Select(0)
 	effect, after := &e.Effect, e.Usage()

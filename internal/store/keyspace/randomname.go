@@ -6,8 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Names have no ranks, but their anchors are in the order of a hash. So a random name is drawn from
-// those that follow a random anchor. Changing one of these constants needs a cluster version.
+// A name cannot be looked up by its rank, but anchors are sorted by a hash (anchors.go). So a
+// random name is drawn from the names that follow a random anchor. Changing one of these constants
+// needs a cluster version.
 const (
 	minCandidates    = 16
 	maxSoughtAnchors = 256 // of each type
@@ -38,7 +39,8 @@ func (e *Editor) RandomName(prefix string, seed uint64, visit func(bytes int)) (
 	return name
 }
 
-// anchorFrom returns the first anchor with a prefix from a cursor on, or "" if none is near.
+// anchorFrom returns the first anchor at or after cursor that begins with prefix. It examines at
+// most maxSoughtAnchors anchors of each type, and returns "" if none of them matches.
 func (e *Editor) anchorFrom(cursor uint64, prefix string, visit func(bytes int)) string {
 	first := ""
 	for _, c := range e.all() {

@@ -2,14 +2,15 @@ package keyspace
 
 import "github.com/drystone-store/drystone/internal/base/codec"
 
-// scratch is the memory of the packed Dicts that one operation uses. The next one uses it again,
+// scratch is the memory of the packed Dicts that one operation uses. The next operation reuses it,
 // while it is still in the CPU's cache.
 type scratch struct {
 	chunk   []byte
-	strings codec.Strings // those that Dicts return
+	strings codec.Strings // the memory of the strings that Dicts return
 }
 
-// ReleaseDicts ends the use of all Dicts that the editor has returned, but not of their strings.
+// ReleaseDicts invalidates all Dicts that the editor has returned, so that their memory can be
+// reused. The strings that they have returned stay valid.
 func (e *Editor) ReleaseDicts() { e.scratch.chunk = e.scratch.chunk[:0] }
 
 // copyOf returns a copy of b with spare capacity.

@@ -9,26 +9,28 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// The bounds of the stored scripts also bound the memory of their compiled forms. Scripts do not
-// count towards the quota, so a worker can load its own into a full store. Changing a bound needs
-// a cluster version.
+// The limits on stored scripts also limit the memory of their compiled forms. Scripts do not count
+// towards the quota, so a worker can load its scripts into a full store. Changing a limit needs a
+// cluster version.
 const (
 	// MaxScriptBytes bounds the ScriptSize of one text.
 	MaxScriptBytes = 1 << 20
-	// MaxScriptsBytes bounds that of the texts of EVAL, with ScriptOverhead for each. Before
-	// api.ScriptUsesSince it bounds all texts.
+	// MaxScriptsBytes bounds the total ScriptSize of the scripts from EVAL, plus ScriptOverhead for
+	// each. Before api.ScriptUsesSince it bounds all scripts.
 	MaxScriptsBytes = 2 << 20
 	// MaxLoadedScriptsBytes is the same for the texts of SCRIPT LOAD.
 	MaxLoadedScriptsBytes = 8 << 20
-	// ScriptOverhead is what a script counts besides its text.
+	// ScriptOverhead is the number of bytes that a script counts besides its text.
 	ScriptOverhead = 128
 )
 
-// ScriptTokenBytes is the least that ScriptSize counts for a word or a punctuation mark. Ordinary
-// code is about that dense, and each may take 100 bytes when it is compiled.
+// ScriptTokenBytes is the minimum that ScriptSize counts for a token: a word or a punctuation mark.
+// Ordinary code has about that many bytes for each token, and a token may take 100 bytes when it is
+// compiled.
 const ScriptTokenBytes = 6
 
-// ScriptSize returns what a text counts towards the bounds: its length, or more if it is dense.
+// ScriptSize returns the size of a script for the limits above: its length, or ScriptTokenBytes for
+// each token if that is more.
 func ScriptSize[T string | []byte](text T) int {
 	tokens, inWord := 0, false
 	for i := range len(text) {
@@ -48,20 +50,20 @@ const scriptsTag Type = 21
 // Script is a Lua script. It does not change once other goroutines can see it.
 type Script struct {
 	Digest, Text string
-	Compiled     any // follows from Text; nil after Read
+	Compiled     any // compiled from Text; nil after Read
 }
 
-// scripts has the scripts, which all databases share.
+// scripts holds the stored Lua scripts, which all databases share.
 type scripts struct {
 	byDigest          btree.Map[string, storedScript]
 	loaded, evaluated scriptQueue
 	clock             uint64 // rises with each script that is stored or used
 	overflowed        bool   // a loaded script was dropped since the last flush
-	sum               uint64 // of the hashes
+	sum               uint64 // the sum of the scripts' hashes
 	epoch             uint64 // see undo.go
 }
 
-// storedScript is a script with its times, by scripts.clock.
+// storedScript is a script with the values of scripts.clock at which it was stored and last used.
 type storedScript struct {
 	*Script
 	stored, used uint64
@@ -69,8 +71,9 @@ type storedScript struct {
 	evaluated    bool   // it is from EVAL, and was never loaded
 }
 
-// scriptQueue orders scripts for eviction. A use leaves a script in its place, so that it allocates
-// nothing. The script moves to the time of its last use only when it reaches the front.
+// scriptQueue orders scripts for eviction, least recently used first. Using a script does not move
+// it in the queue, which avoids an allocation. It is requeued by the time of its last use only when
+// it reaches the front.
 type scriptQueue struct {
 	digests btree.Map[uint64, string]
 	bytes   int
@@ -93,8 +96,8 @@ func (d *Databases) ScriptCount() int { return btree.Len(&d.scripts.byDigest) }
 // DroppedLoadedScripts reports whether MaxLoadedScriptsBytes was exceeded since the last flush.
 func (d *Databases) DroppedLoadedScripts() bool { return d.scripts.overflowed }
 
-// StoreScript stores the text of a SCRIPT LOAD or an EVAL, and drops the least recently used of
-// the same kind beyond their bound.
+// StoreScript stores a script from SCRIPT LOAD if loaded is true, and otherwise from EVAL. If the
+// scripts of that kind then exceed their limit, it evicts the least recently used ones.
 func (e *Editor) StoreScript(script *Script, loaded bool) {
 	s, hasKinds := &e.scripts, e.Rules.ScriptLRU
 	s.save(e.undo)
@@ -164,7 +167,7 @@ func (s *scripts) save(u *undoLog) {
 	}
 }
 
-// fork keeps later changes from the earlier copies of s.
+// fork makes later changes copy-on-write, so that they do not affect earlier copies of s.
 func (s *scripts) fork() {
 	s.byDigest = btree.Fork(&s.byDigest)
 	s.loaded.digests = btree.Fork(&s.loaded.digests)

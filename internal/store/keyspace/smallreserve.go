@@ -9,25 +9,27 @@ import (
 
 // The small reserve lets workers register and take locks at the quota (quota.go). It admits a small
 // write that adds only keys with a TTL, or members of hashes, sets and sorted sets. Some producers
-// write those too, so half of it is kept for short values and TTLs, and the last part of that half
-// for writes to an object that expires.
+// make such writes too, so half of the reserve is kept for writes with short values and short TTLs.
+// Within that half, the last eighth of the reserve is kept for writes to an object that expires.
 //
 // Changing one of these constants needs a cluster version.
 const (
 	smallReserveShare, minSmallReserveBytes = 64, 64 << 10
-	expiringShare                           = 8 // of the small reserve
+	expiringShare                           = 8 // the last 1/8 of the small reserve
 
 	maxSmallWriteBytes           = 4 << 10
 	maxShortBytes, maxShortTTLMs = 128, 3_600_000
 )
 
-// smallReserve has the bytes in use. No object records that it came from the reserve, so the bytes
-// are returned when any keys or members are removed, or the data shrinks to its low-water mark.
+// smallReserve counts the bytes of the small reserve that are in use. No object records that it
+// came from the reserve, so bytes are refunded when any keys or members are removed, or when the
+// data shrinks to its low-water mark.
 type smallReserve struct{ keys, members halves }
 
 type halves struct{ short, long uint64 }
 
-// counters returns the counters in the order of a snapshot, which is also that of their release.
+// counters returns the counters in the order in which a snapshot stores them and shrinkTo reduces
+// them.
 func (r *smallReserve) counters() [4]*uint64 {
 	return [...]*uint64{&r.keys.short, &r.members.short, &r.keys.long, &r.members.long}
 }
@@ -76,7 +78,8 @@ func (e *Editor) noteAddition(name string, memberBytes, valueBytes int) {
 	}
 }
 
-// noteKey is called before a key is set, if additions are recorded.
+// noteKey records an addition if setting the key to value would create it or make it longer. Call
+// it before the key is set, if additions are recorded.
 func (e *Editor) noteKey(name string, value []byte) {
 	if old := e.Find(name); old.Type != Key || len(value) > len(old.Value) {
 		e.noteAddition(name, 0, len(value))
@@ -90,8 +93,9 @@ func (d *Dict) noteMember(member, value string) {
 	}
 }
 
-// longestAddedTTL returns the longest TTL of the objects that have grown, or 0. ok is false if one
-// is a key without a TTL. It looks at the result, because EXPIRE may follow SETNX or INCR.
+// longestAddedTTL returns the longest TTL of the objects that the command has grown, or 0. ok is
+// false if one of them is a key without a TTL. It examines the objects after the whole command,
+// because EXPIRE may follow SETNX or INCR.
 func (e *Editor) longestAddedTTL() (ms uint64, ok bool) {
 	defer e.Select(e.selected)
 	for _, added := range e.Effect.added.objects {
@@ -125,9 +129,9 @@ func (e *Editor) chargeSmallReserve(before, after *Usage, quota uint64) bool {
 	return e.small.used() <= shared || ttl > 0 && e.small.used() <= size
 }
 
-// RefundSmallReserve returns to the small reserve the keys and members that were removed since
-// before. If items were removed too, a job has ended, and that refunds the reserve for draining.
-// No checkpoint may be open.
+// RefundSmallReserve credits the small reserve with the bytes of the keys and members that were
+// removed since the Usage before. It credits nothing if items were removed too: then a job has
+// ended, and the bytes go back to the reserve for draining (quota.go). No checkpoint may be open.
 func (d *Databases) RefundSmallReserve(before Usage) {
 	r := &d.byNumber[0].small
 	if r.used() == 0 {

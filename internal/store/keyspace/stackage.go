@@ -16,13 +16,14 @@ import (
 
 const (
 	minAgeStepMs = 256
-	ageShare     = 12 // an age is too high by at most this part of it, or by minAgeStepMs
+	ageShare     = 12 // an age is too high by at most 1/ageShare of it, or by minAgeStepMs
 
 	runBytes, runsBytes = 16, 32
 )
 
-// RoundSince rounds the log time since which an item waits down to a multiple of a power of two.
-// Times that are equal after rounding stay so for every later now.
+// RoundSince rounds since, the log time at which an item began to wait, down to a multiple of a
+// power of two that grows with the item's age. Two times that round to the same value also do so
+// for every later now.
 func RoundSince(since, now uint64) uint64 {
 	for step := uint64(1) << bits.Len64(excess(now, since)/ageShare); step > minAgeStepMs; step /= 2 {
 		if start := since &^ (step - 1); excess(now, start+step)/ageShare >= step {
@@ -32,7 +33,8 @@ func RoundSince(since, now uint64) uint64 {
 	return since &^ (minAgeStepMs - 1)
 }
 
-// run covers the positions from its own to that of the next run.
+// run is a range of positions whose items have waited since about the same log time. It begins at
+// from, and ends where the next run begins.
 type run struct {
 	from  int64
 	since uint64
@@ -42,13 +44,13 @@ func (r run) hash() uint64 {
 	return statemachine.Mix(statemachine.Mix(stackSeed, uint64(r.from)), r.since)
 }
 
-// ages is the runs of a List. A time of 0 is that of the upgrade to api.QueuesSince.
+// ages holds the runs of a List. A time of 0 stands for the time of the upgrade to api.QueuesSince.
 type ages struct {
-	since uint64 // of the lowest run
+	since uint64 // the time of the lowest run
 	above *runs  // nil if there is only one run
 }
 
-// runs is never changed, so forks and undo records share it.
+// runs holds the runs above the lowest one. It is immutable, so forks and undo records share it.
 type runs struct {
 	all  []run
 	hash uint64
@@ -78,7 +80,8 @@ func (l *List) sinceAt(end End) uint64 {
 	return l.above.all[len(l.above.all)-1].since
 }
 
-// agesOf takes over a slice of at least one run.
+// agesOf returns the ages that consist of the runs in all, which must not be empty. It keeps the
+// slice.
 func agesOf(all []run) ages {
 	if len(all) == 1 {
 		return ages{since: all[0].since}
@@ -95,7 +98,8 @@ func (l *List) allRuns() []run {
 	return append(append(make([]run, 0, len(l.upper())+2), run{l.lo(), l.since}), l.upper()...)
 }
 
-// setAges is called during an edit of the list, like the next three methods.
+// setAges replaces the runs of a list, and records how to undo that. Like beginRun, endRun and
+// resizeRuns, it must be called during an edit of the list.
 func (c *stacks) setAges(l *List, to ages) {
 	revert := func(r *undoRecord) { r.target.(*List).assign(ages{since: r.a}) }
 	if old := (ages{l.since, l.above}); old.above != nil {
@@ -107,7 +111,9 @@ func (c *stacks) setAges(l *List, to ages) {
 	l.assign(to)
 }
 
-// beginRun precedes the push of at least one item that has waited since a time.
+// beginRun starts a new run at an end of the list, unless the run there already has the time since.
+// It also merges old runs. Call it before pushing at least one item that has waited since that
+// time.
 func (e *Editor) beginRun(l *List, end End, since uint64) {
 	if since &^= minAgeStepMs - 1; since == l.sinceAt(end) {
 		return
@@ -121,7 +127,7 @@ func (e *Editor) beginRun(l *List, end End, since uint64) {
 	} else {
 		all = slices.Insert(all, 0, run{l.lo() - 1, since})
 	}
-	if since+minAgeStepMs > e.Now { // otherwise an edit only puts a run back
+	if since+minAgeStepMs > e.Now { // an older time means that an edit puts items back
 		for i := range all {
 			all[i].since = RoundSince(all[i].since, e.Now)
 		}
@@ -130,7 +136,7 @@ func (e *Editor) beginRun(l *List, end End, since uint64) {
 	e.stacks.setAges(l, agesOf(all))
 }
 
-// endRun follows a pop, and drops the run that it has emptied, if any.
+// endRun drops the run that a pop has emptied, if any. Call it after a pop.
 func (c *stacks) endRun(l *List) {
 	switch upper := l.upper(); {
 	case upper == nil:
@@ -141,7 +147,8 @@ func (c *stacks) endRun(l *List) {
 	}
 }
 
-// without returns the rest of the runs. It copies them only now and then, to free the dropped ones.
+// without returns the runs that are left after one was dropped; rest lists them. It copies rest
+// only now and then, to free the memory of dropped runs.
 func (r *runs) without(dropped run, rest []run) *runs {
 	if len(rest) == 0 {
 		return nil
@@ -151,7 +158,9 @@ func (r *runs) without(dropped run, rest []run) *runs {
 	return &runs{rest, r.hash - dropped.hash()}
 }
 
-// resizeRuns calls edit, which reports each item that it adds or removes by its former position.
+// resizeRuns calls edit, and then moves the boundaries of the runs to match its changes. edit must
+// call count for the items that it adds or removes, with their position before the edit and their
+// number, which is negative for a removal.
 func (c *stacks) resizeRuns(l *List, edit func(count func(position, items int64))) {
 	if l.above == nil {
 		edit(func(_, _ int64) {})
@@ -171,7 +180,8 @@ func (c *stacks) resizeRuns(l *List, edit func(count func(position, items int64)
 	c.setAges(l, agesOf(slices.Clone(old[:max(1, len(kept))])))
 }
 
-// arrival returns the time since which an item waits that enters a list now.
+// arrival returns the time at which an item that enters a list now begins to wait: the log time, or
+// 0 under a cluster version without ages.
 func (e *Editor) arrival() uint64 {
 	if !e.Rules.JobDetails {
 		return 0
@@ -179,7 +189,8 @@ func (e *Editor) arrival() uint64 {
 	return e.Now
 }
 
-// BeginAges lets the items of earlier cluster versions wait from now.
+// BeginAges records the current log time as the time of the upgrade. Items that were pushed under
+// earlier cluster versions count as waiting since then.
 func (e *Editor) BeginAges() {
 	for n := range e.active.each {
 		if k := e.byNumber[n]; k.stacks.filled > 0 {

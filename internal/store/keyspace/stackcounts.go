@@ -28,7 +28,8 @@ func (k *Keyspace) JobCounts(stack string) JobCounts {
 	return JobCounts{}
 }
 
-// StacksWithJobCounts returns the first names of stacks on which a lease has ended, up to a limit.
+// StacksWithJobCounts returns the names of the stacks on which a lease has ended, in order, and at
+// most limit of them.
 func (k *Keyspace) StacksWithJobCounts(limit int) (names []string) {
 	for name := range k.stacks.counts.All() {
 		if len(names) == limit {
@@ -61,8 +62,9 @@ func (c *stacks) replaceCounts(stack string, from, to JobCounts) {
 	c.counts.Set(stack, binary.BigEndian.AppendUint64(row, to.Failed))
 }
 
-// sumCounts takes a row into the sums, or with -1 out of them. It is all overhead and has no cost,
-// so that it never fails an ack or a nack.
+// sumCounts adds a row of counts to the sums if times is 1, and subtracts it if times is -1. The
+// row counts only as overhead and adds nothing to Editor.Cost, so that it never makes an ack or a
+// nack fail.
 func (c *stacks) sumCounts(stack string, n JobCounts, times int) {
 	if n == (JobCounts{}) {
 		return

@@ -8,11 +8,12 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent"
 )
 
-// delayGroupsBytes is the overhead of a stack in which a delayed item has a group.
+// delayGroupsBytes is the overhead of a stack in which a delayed item has a job group.
 const delayGroupsBytes = 768
 
-// delayGroups indexes the delayed items of one list by their groups. It is allocated apart, so that
-// a list without groups needs no memory for it.
+// delayGroups indexes the delayed items of one list by job group. Each item is either a retry,
+// which had a lease before its delay, or a delayed push. The index is allocated separately, so that
+// a list without job groups needs no memory for it.
 type delayGroups struct {
 	counts persistent.Packed // the number of items of each group
 	ids    persistent.Packed // a delayGroupPrefix and the ID as a key, for each item
@@ -34,12 +35,14 @@ func (g *delayGroups) fork() *delayGroups {
 	return &delayGroups{counts: g.counts.Fork(), ids: g.ids.Fork(), pushes: g.pushes.Fork()}
 }
 
-// delayGroupPrefix begins the keys of a group's retries, or the keys of its delayed pushes.
+// delayGroupPrefix returns the prefix of the keys in delayGroups.ids for a job group's retries, or
+// for its delayed pushes.
 func delayGroupPrefix(group string, isRetry bool) []byte {
 	return codec.AppendBool(namePrefix(group), isRetry)
 }
 
-// first returns the lowest ID of a group's retries, or of its delayed pushes, or 0. g may be nil.
+// first returns the lowest ID among a job group's retries if isRetry is true, and otherwise among
+// its delayed pushes. It returns 0 if there is none. g may be nil.
 func (g *delayGroups) first(group string, isRetry bool) uint64 {
 	if g == nil {
 		return 0
@@ -51,7 +54,8 @@ func (g *delayGroups) first(group string, isRetry bool) uint64 {
 	return binary.BigEndian.Uint64(id)
 }
 
-// delayedPushPrefix begins the keys of a group's delayed pushes that refer to one clock.
+// delayedPushPrefix returns the prefix of the keys in delayGroups.pushes for a job group and a
+// clock.
 func delayedPushPrefix(group string, clock Clock) []byte {
 	return append(namePrefix(group), byte(clock))
 }
@@ -80,7 +84,8 @@ func (k *Keyspace) lastDelayedPush(l *List, group string) (id uint64) {
 	return id
 }
 
-// countInGroup adds an item that has a group to the index, or with -1 removes it.
+// countInGroup adds an item that has a job group to the index if times is 1, and removes it if
+// times is -1.
 func (d *delays) countInGroup(item *Delayed, times int) {
 	if d.groups == nil {
 		d.groups = &delayGroups{}

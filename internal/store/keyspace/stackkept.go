@@ -14,7 +14,7 @@ import (
 
 const (
 	keptNameBytes  = 64  // the payload of a kept name, besides the name in two keys
-	keptNamesBytes = 512 // the overhead of a stack that has any, besides the name in its timer
+	keptNamesBytes = 512 // the overhead of a stack with kept names, besides its name in the timer
 
 	keptSeed = 0x6b657074 // "kept"
 )
@@ -23,10 +23,10 @@ const (
 type KeptName struct {
 	Until      uint64 // log time, ms
 	Done       bool   // the job was acknowledged
-	Deliveries uint64 // of the job, if it is done
+	Deliveries uint64 // the job's deliveries, if it is done
 
 	job      uint64
-	imported bool // job is not the ID of its job, because an import gives out new IDs
+	imported bool // job may differ from the real job's ID, because an import assigns new IDs
 }
 
 // Record encodes or decodes the row.
@@ -43,7 +43,8 @@ func splitKept(row []byte) (k KeptName) {
 	return k
 }
 
-// belongsTo reports whether the name is kept for this job of that name.
+// belongsTo reports whether the name is kept for the given job, and not for another job with the
+// same unique name.
 func (k *KeptName) belongsTo(job Job) bool {
 	return job.ID == k.job || k.imported && !k.Done && job.Keeps
 }
@@ -60,7 +61,7 @@ type keptNames struct {
 	byName  persistent.Packed
 	byTime  persistent.Packed // KeptName.Until in 8 bytes and the name, as a key
 	payload uint64
-	sum     uint64 // of the hashes of the rows
+	sum     uint64 // the sum of the rows' hashes
 }
 
 func (n *keptNames) fork() *keptNames {
@@ -70,7 +71,7 @@ func (n *keptNames) fork() *keptNames {
 	return &keptNames{n.byName.Fork(), n.byTime.Fork(), n.payload, n.sum}
 }
 
-// get returns a name even if it has expired.
+// get returns a kept name, even if it has expired. n may be nil.
 func (n *keptNames) get(name string) (KeptName, bool) {
 	if n != nil {
 		if row, found := n.byName.Get(name); found {
@@ -80,7 +81,8 @@ func (n *keptNames) get(name string) (KeptName, bool) {
 	return KeptName{}, false
 }
 
-// countKept adds a name that is missing, or with -1 removes one.
+// countKept adds a kept name that the list does not have if times is 1, and removes an existing one
+// if times is -1.
 func (l *List) countKept(name string, k KeptName, times int) {
 	if l.kept == nil {
 		l.expand()
@@ -163,7 +165,8 @@ func (l *List) KeptCount() uint64 {
 	return uint64(l.kept.byName.Len())
 }
 
-// FreeName ends the keeping of a name, and reports whether it was kept. Do not use l afterwards.
+// FreeName releases a kept name, and reports whether it was kept. It may replace the list with a
+// copy, so do not use l afterwards.
 func (e *Editor) FreeName(l *List, name string) bool {
 	if _, found := e.keptName(l, name); !found {
 		return false
@@ -174,8 +177,8 @@ func (e *Editor) FreeName(l *List, name string) bool {
 	return true
 }
 
-// keep adds a name to a list that no fork shares, and ends List.Transient. It also removes one
-// expired name, so that clients cannot add names faster than they are removed.
+// keep adds a kept name to a list that no fork shares, and clears List.Transient. It also removes
+// one expired name, if there is any, so that clients cannot add names faster than they are removed.
 func (e *Editor) keep(l *List, name string, kept KeptName) {
 	e.Cost += len(name) + nameCost
 	if l.Transient() {
@@ -197,8 +200,9 @@ func (e *Editor) markDone(stack string, job Job, deliveries uint64) {
 	}
 }
 
-// expireKeptNames removes up to MaxExpired names. They have this bound to themselves, so that a
-// backlog holds back no lease and no TTL. Nothing observes the removal, so it takes no op.
+// expireKeptNames removes up to MaxExpired expired names. They do not share this limit with other
+// deadlines, so that a backlog of names does not delay the expiry of leases and keys. Nothing
+// observes the removal, so it takes no op.
 func (e *Editor) expireKeptNames() {
 	timers := &e.stacks.keptTimers.Packed
 	for left := MaxExpired; left > 0 && e.Expired(firstTime(timers)); {

@@ -7,16 +7,17 @@ import (
 
 // A stack with a Limit has the limitedMark, and its limiter is a row in stacks.limiters.
 //
-// Whether a reserve can take an item follows from the stored state alone, and never from the clock.
-// Store.MustWait decides what an entry does, but has no context, so Editor.Now is then the time of
-// the node's last command or query.
+// Whether a reserve can take an item must follow from the stored state alone, and never from the
+// clock. The reason is Store.MustWait: it affects what an entry does, but gets no
+// statemachine.Context, so Editor.Now is then the time of the node's last command or query, which
+// differs between nodes.
 //
 // A stack with items and an empty bucket therefore has a timer, at which Expire refills the bucket.
 // A stack without items has no timer, and so causes no log entries. Its bucket is refilled when an
 // item arrives.
 
-// limiterBytes is what the row and the timer of a limiter count, besides the stack's name in each.
-// It is fixed, so that a delivery never changes the size of the data.
+// limiterBytes is the size of a limiter's row and timer, besides the stack's name in each. It is
+// fixed, so that a delivery never changes the size of the data.
 const limiterBytes = 2*rowBytes + 48
 
 // Limit returns the limit of a stack.
@@ -42,9 +43,9 @@ func (k *Keyspace) Reservable(l *List) uint64 {
 	return count
 }
 
-// SetLimit replaces the limit of a stack with a valid one, and ends List.Transient. A first rate
-// begins with a full bucket, the same rate keeps its bucket, and a changed rate inherits the tokens
-// that are left.
+// SetLimit replaces the limit of a stack, and clears List.Transient. limit must be Valid. If the
+// stack had no rate, the token bucket starts full. An unchanged rate keeps its bucket, and a
+// changed rate inherits the tokens that are left.
 func (e *Editor) SetLimit(l *List, limit Limit) {
 	old := e.stacks.limiter(l)
 	if limit == old.Limit {
@@ -107,7 +108,8 @@ func (k *Keyspace) limitedStack(name string) (*List, bool) {
 	return l, found && l.Limited()
 }
 
-// onItemsAdded wakes a reserve for each of the new items of a stack that its limit has room for.
+// onItemsAdded is called after count items were added to a stack. If the stack has a limit, it
+// wakes one blocked reserve for each new item that the limit allows to be reserved.
 func (e *Editor) onItemsAdded(stack string, count uint64) {
 	l, isLimited := e.limitedStack(stack)
 	if !isLimited {
@@ -167,7 +169,7 @@ func (c *stacks) replaceLimiter(l *List, limiter limiter) {
 	c.addLimiter(l, limiter)
 }
 
-// addLimiter gives a list with the limitedMark its row.
+// addLimiter stores the limiter of a list, which must have the limitedMark.
 func (c *stacks) addLimiter(l *List, limiter limiter) {
 	r := codec.RecordTo(nil)
 	limiter.Record(&r)
@@ -177,7 +179,7 @@ func (c *stacks) addLimiter(l *List, limiter limiter) {
 	moveTimer(&c.refillTimers, l.name, 0, c.refillTimer(l))
 }
 
-// removeLimiter deletes the row of a list, if it has one. The list keeps its mark.
+// removeLimiter deletes the limiter of a list, if it has one. The list keeps its limitedMark.
 func (c *stacks) removeLimiter(l *List) {
 	if !l.Limited() {
 		return
@@ -188,8 +190,8 @@ func (c *stacks) removeLimiter(l *List) {
 	c.limiters.Delete(l.name)
 }
 
-// sumLimiter takes a row into the sums, or with -1 out of them. It is all overhead, so the quota
-// never refuses the limit of an existing stack.
+// sumLimiter adds a limiter's row to the sums if times is 1, and subtracts it if times is -1. The
+// row counts only as overhead, so the quota never refuses a limit on an existing stack.
 func (c *stacks) sumLimiter(stack string, row []byte, times int) {
 	bytes := uint64(times * (2*len(stack) + limiterBytes))
 	c.bytes += bytes

@@ -11,10 +11,10 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
-// Three indexes find the jobs of a unique name: among a list's waiting items, among its delayed
-// items, and among all leases. Only the functions that take a job into the sums, or out of them,
-// change an index. So no way out of a stack can leave a name behind. The indexes are neither stored
-// nor hashed: a restore rebuilds them.
+// Three indexes find the jobs with a unique name: among a list's waiting items, among its delayed
+// items, and among all leases. An index is changed only by the functions that add a job to the sums
+// or subtract it. So however a job leaves a stack, its name cannot stay behind in an index. The
+// indexes are neither stored nor hashed: a restore rebuilds them.
 //
 // A key has the name, the job's ID and the job's location, so a name can have several jobs, and the
 // oldest comes first.
@@ -22,10 +22,11 @@ import (
 const (
 	nameBytes      = 32            // the payload of a job's key in an index, besides the name
 	nameIndexBytes = 256           // the overhead of a nameIndex
-	nameCost       = 8 * TouchCost // of adding a name, besides its bytes
+	nameCost       = 8 * TouchCost // the cost of adding a name, besides its bytes
 )
 
-// namePayload returns what a job's name adds to the payload, which is the same in every state.
+// namePayload returns the bytes that a job's unique name adds to the payload (quota.go). They are
+// the same in every state of the job.
 func (j *Job) namePayload() int {
 	if j.Unique == "" {
 		return 0
@@ -33,7 +34,7 @@ func (j *Job) namePayload() int {
 	return len(j.Unique) + nameBytes
 }
 
-// nameIndex is an index that is a part of a List. It is nil while it has no keys.
+// nameIndex is an index of unique names within one List. It is nil while it has no keys.
 type nameIndex struct {
 	keys    persistent.Packed
 	payload uint64
@@ -53,7 +54,8 @@ func (n *nameIndex) len() int {
 	return n.keys.Len()
 }
 
-// count adds a job that has a name, or with -1 removes it. It returns the index.
+// count adds a job with a unique name if times is 1, and removes it if times is -1. It returns the
+// index to use from then on, which is nil if it is empty. n may be nil.
 func (n *nameIndex) count(job Job, location []byte, times int) *nameIndex {
 	if n == nil {
 		n = &nameIndex{}
@@ -79,7 +81,8 @@ func (n *nameIndex) find(name string) (location []byte, found bool) {
 	return rest[1+rest[0]:], true
 }
 
-// countNames takes an index, which may be nil, into the sums, or with -1 out of them.
+// countNames adds an index to the sums if times is 1, and subtracts it if times is -1. n may be
+// nil.
 func (c *stacks) countNames(n *nameIndex, times int) {
 	if n != nil {
 		c.bytes += uint64(times) * (nameIndexBytes + n.payload)
@@ -90,7 +93,8 @@ func (c *stacks) countNames(n *nameIndex, times int) {
 
 func namePrefix(name string) []byte { return codec.AppendString(make([]byte, 0, 64), name) }
 
-// appendOrdered appends a length and so many bytes of a number. These sort like the numbers.
+// appendOrdered appends the length of n in bytes, and then n in big-endian order without leading
+// zeros. These encodings sort like the numbers.
 func appendOrdered(dst []byte, n uint64) []byte {
 	length := (bits.Len64(n) + 7) / 8
 	return append(append(dst, byte(length)), idKey(n)[8-length:]...)
@@ -120,8 +124,9 @@ func (l *List) UniqueAt(end End) string {
 	return l.detailsAt(end).Unique
 }
 
-// waitingJob returns the oldest waiting job of a name. Its location is a slot, or a position as a
-// varint, which is shorter.
+// waitingJob returns the oldest waiting job with a unique name. The job's location in the index is
+// either the key of a return slot, or a position as a varint. A varint is shorter, so the length
+// tells them apart.
 func (l *List) waitingJob(name string) (JobStatus, bool) {
 	if l.jobs == nil {
 		return JobStatus{}, false
@@ -139,7 +144,8 @@ func (l *List) waitingJob(name string) (JobStatus, bool) {
 	return JobStatus{row.Job, JobWaiting, row.deliveries}, true
 }
 
-// delayedJob returns the oldest delayed job of a name. Its location is the ID of its delay.
+// delayedJob returns the oldest delayed job with a unique name. The job's location in the index is
+// the ID of its delay.
 func (l *List) delayedJob(name string) (Delayed, bool) {
 	if l.delays == nil {
 		return Delayed{}, false
@@ -159,8 +165,8 @@ func leaseNamePrefix(stack, name string) []byte {
 	return codec.AppendString(namePrefix(stack), name)
 }
 
-// countLeaseName adds a reserved job that has a name to stacks.leaseNames, or with -1 removes it.
-// The jobs that hold their name come first.
+// countLeaseName adds a reserved job with a unique name to stacks.leaseNames if times is 1, and
+// removes it if times is -1. Jobs that hold their name while reserved (Job.Keeps) sort first.
 func (c *stacks) countLeaseName(stack string, lease uint64, job Job, times int) {
 	head := codec.AppendBool(leaseNamePrefix(stack, job.Unique), !job.Keeps)
 	key := string(appendOrdered(head, job.ID)) + idKey(lease)
@@ -173,7 +179,7 @@ func (c *stacks) countLeaseName(stack string, lease uint64, job Job, times int) 
 	c.overhead += uint64(times * len(stack))
 }
 
-// reservedJob returns the first reserved job of a name.
+// reservedJob returns the first reserved job with a unique name, in the order of stacks.leaseNames.
 func (k *Keyspace) reservedJob(stack, name string) (JobStatus, bool) {
 	if k.stacks.leaseNames.Len() == 0 {
 		return JobStatus{}, false

@@ -9,15 +9,16 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
-// stackTable holds the stacks. Lists and snapshots need their names in an ordered map that can be
-// forked. But among a million names, nearly every step of a search in that map misses the CPU's
-// cache. So operations find their stack through a hash index, and the copy of a stack that a
-// snapshot shares replaces it in an arena.
+// stackTable holds the stacks by name. Listings and snapshots need the names in an ordered map that
+// can be forked. But among a million names, nearly every step of a search in that map misses the
+// CPU's cache. So operations find their stack through a hash index. The ordered map has only each
+// list's number in an arena: when a list that a snapshot shares is copied, the copy replaces it in
+// the arena, without a search.
 type stackTable struct {
-	numbers btree.Map[string, uint32] // by name
+	numbers btree.Map[string, uint32] // each stack's index in arena, by name
 	arena   arena.Arena[*List]
-	// index is shared by all forks, and is right only for the newest. It is never ranged over.
-	// It is nil once frozen.
+	// index is shared by all forks, and is correct only for the newest fork. It is never ranged over.
+	// It is nil once the table is frozen.
 	index map[string]*List
 	peak  int    // the most names that index has had
 	epoch uint64 // see undoLog
@@ -52,7 +53,8 @@ func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 	}
 }
 
-// fork makes t a fork of itself. A copy of t from before may only be read, but not with Get.
+// fork makes later changes of t copy-on-write. A copy of t from before may only be read, and not
+// with Get, because it shares index.
 func (t *stackTable) fork() { t.numbers, t.arena = btree.Fork(&t.numbers), arena.Fork(&t.arena) }
 
 // add adds a stack with a new name.
@@ -63,7 +65,7 @@ func (t *stackTable) add(l *List) {
 	t.peak = max(t.peak, len(t.index))
 }
 
-// set adds a stack, or puts it in the place of the one with its name.
+// set adds a stack, or replaces the stack that has the same name.
 func (t *stackTable) set(l *List) {
 	old, found := t.index[l.name]
 	if !found {
@@ -83,7 +85,8 @@ func (t *stackTable) remove(l *List) {
 	}
 }
 
-// prefetch is like persistent.Packed.Prefetch, for the lists of names and their top items.
+// prefetch loads the lists with the given names, and their top items, into the CPU's cache. It
+// works like persistent.Packed.Prefetch.
 func (t *stackTable) prefetch(names [][]byte) (sum int) {
 	if len(t.index) < minPrefetchedNames {
 		return 0

@@ -2,16 +2,17 @@ package keyspace
 
 import "slices"
 
-// A rollback reverts pushes, pops, and changes of traits, job rows and kept names one by one.
-// Before any other change, the list is forked. If a list's epoch is not before the checkpoint,
-// there is a record that restores whatever its name stood for.
+// Pushes, pops, and changes of traits, job rows and kept names each leave an undo record, and a
+// rollback reverts them one by one. Before any other change, the list is forked. A list that was
+// created or forked since the checkpoint needs no more records: an earlier record already restores
+// the former state of its name.
 
 // save makes a rollback restore a whole list. The list keeps its address, which callers hold.
 func (c *stacks) save(l *List) {
 	if u := c.undo; u.needs(l.epoch) {
 		old := *l
 		u.add(l.epoch, listForkBytes, func(*undoRecord) {
-			old.number = l.number // the rollback of a later deletion may have given it another
+			old.number = l.number // undoing a later deletion may have changed its number
 			*l = old
 			c.byName.set(l)
 		})
@@ -19,10 +20,11 @@ func (c *stacks) save(l *List) {
 	}
 }
 
-// listForkBytes is about what the first change to a forked list copies.
+// listForkBytes estimates how many bytes the first change to a forked list copies.
 const listForkBytes = 2048
 
-// record returns a new record for a list, or nil if the list needs none.
+// record adds an undo record for a list, and returns it for the caller to set its arguments. It
+// returns nil if the list needs no record.
 func (c *stacks) record(l *List, bytes int, revert func(*undoRecord)) *undoRecord {
 	if c.undo.isFull() {
 		c.save(l)
@@ -35,7 +37,7 @@ func (c *stacks) record(l *List, bytes int, revert func(*undoRecord)) *undoRecor
 	return r
 }
 
-// recordPushes precedes so many calls of List.add.
+// recordPushes records how to undo count calls of List.add at an end. Call it before them.
 func (c *stacks) recordPushes(l *List, end End, count int) {
 	if r := c.record(l, 0, revertPushes); r != nil {
 		r.a, r.b = uint64(end), uint64(count)
@@ -48,7 +50,7 @@ func revertPushes(r *undoRecord) {
 	}
 }
 
-// pop is List.pop with a record.
+// pop calls List.pop, adds an undo record, and drops the run that the pop has emptied, if any.
 func (c *stacks) pop(l *List, end End) string {
 	r := c.record(l, 0, func(r *undoRecord) { r.target.(*List).add(r.value, End(r.a)) })
 	item := l.pop(end)
@@ -60,8 +62,8 @@ func (c *stacks) pop(l *List, end End) string {
 	return item
 }
 
-// countJob is List.countJob with a record. That has a copy of jobs.rowsByRun, because a rollback
-// may split runs whose buckets have been merged.
+// countJob calls List.countJob, and adds an undo record. The record has a copy of jobs.rowsByRun,
+// because a rollback may split runs whose buckets have been merged.
 func (c *stacks) countJob(l *List, position uint64, row jobRow, times int) {
 	if r := c.record(l, slotDetailsBytes+len(row.Error)+len(row.Unique), nil); r != nil {
 		var rowsByRun histogram
@@ -79,7 +81,7 @@ func (c *stacks) countJob(l *List, position uint64, row jobRow, times int) {
 	l.countJob(position, row, times)
 }
 
-// countKept is List.countKept with a record.
+// countKept calls List.countKept, and adds an undo record.
 func (c *stacks) countKept(l *List, name string, kept KeptName, times int) {
 	if r := c.record(l, keptNameBytes+len(name), nil); r != nil {
 		r.revert = func(*undoRecord) { l.countKept(name, kept, -times) }
@@ -87,21 +89,22 @@ func (c *stacks) countKept(l *List, name string, kept KeptName, times int) {
 	l.countKept(name, kept, times)
 }
 
-// recordTraits precedes a change of List.changedAt or List.flags.
+// recordTraits makes a rollback restore List.changedAt and List.flags. Call it before they change.
 func (c *stacks) recordTraits(l *List) {
 	if r := c.record(l, 0, func(r *undoRecord) { r.target.(*List).setTraits(r.a, r.b) }); r != nil {
 		r.a, r.b = l.changedAt, l.flags()
 	}
 }
 
-// recordName precedes the removal or the replacement of a list.
+// recordName makes a rollback put l back under its name. Call it before l is removed or replaced.
 func (c *stacks) recordName(l *List) {
 	if c.undo.needs(l.epoch) {
 		c.undo.add(l.epoch, int(l.itemsBytes()), func(*undoRecord) { c.byName.set(l) })
 	}
 }
 
-// recordFreeName precedes the creation of a list.
+// recordFreeName makes a rollback remove the list with this name. Call it before that list is
+// created.
 func (c *stacks) recordFreeName(name string) {
 	if c.undo.needs(c.byName.epoch) {
 		r := c.undo.add(c.byName.epoch, len(name), func(r *undoRecord) {

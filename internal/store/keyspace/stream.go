@@ -11,20 +11,21 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// streamState is what a Stream has besides entries and Head, from api.GroupsSince on.
+// streamState is the state of a Stream besides its entries and Head, from api.GroupsSince on.
 type streamState struct {
 	Added      uint64 // how many entries it has ever had; Save raises it to Len
 	MaxDeleted string // the highest ID that XDEL has deleted, or ""
 	groups     *groupTree[groupState]
 }
 
-// The head in a stream's row has up to three parts, which end at these offsets: the last ID; Added
-// and MaxDeleted; the bytes and the hash of the groups. Without the second part, Added is Len.
+// The head in a stream's row has up to three parts, which end at these offsets. The first is the
+// last ID, the second is Added and MaxDeleted, and the third is the size and the hash of the
+// consumer groups. If the second part is missing, Added equals Len.
 const idBytes, countersEnd, groupsEnd = 16, 40, 56
 
 const zeroID = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 
-// GroupWaitClass is the api.Wait.Class of the consumers of groups.
+// GroupWaitClass is the api.Wait.Class of blocked requests that read through a consumer group.
 const GroupWaitClass = math.MaxUint8
 
 // fullID returns a copy of an ID, or the zero ID for "".
@@ -53,7 +54,8 @@ func (d *Dict) appendHead(row []byte) []byte {
 	return codec.AppendBytes(row, head[:])
 }
 
-// splitHead takes the counters out of a Head that was read from a row.
+// splitHead moves the counters Added and MaxDeleted out of a Head that was read from a row, into
+// their fields. It reports whether the stream has consumer groups.
 func (d *Dict) splitHead(members uint64) (hasGroups bool) {
 	head := d.Head
 	if d.Added = members; len(head) >= countersEnd {
@@ -70,7 +72,8 @@ func (c *dicts) groupBytesOf(row *dictRow) uint64 {
 	return binary.BigEndian.Uint64(row.head()[countersEnd:])
 }
 
-// setGroups gives a name groups, or none.
+// setGroups stores t as the consumer groups of a stream, or removes them if t is nil. oldBytes is
+// the size of the former groups, for the undo log.
 func (c *dicts) setGroups(name string, t *groupTree[groupState], oldBytes uint64) {
 	if old, _ := btree.Get(&c.groups.Map, name); old == t {
 		return
@@ -82,8 +85,8 @@ func (c *dicts) setGroups(name string, t *groupTree[groupState], oldBytes uint64
 	}
 }
 
-// StreamsWithGroups yields the names of such streams in order, from a name on. It includes those
-// that have expired.
+// StreamsWithGroups yields the names of the streams that have consumer groups, in order, starting
+// at from. It includes streams that have expired.
 func (k *Keyspace) StreamsWithGroups(from string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for name := range btree.From(&k.dicts[Stream-Hash].groups.Map, from) {
@@ -99,10 +102,11 @@ func (k *Keyspace) hasGroups(name string) bool {
 	return found
 }
 
-// GroupCount returns the number of a stream's groups.
+// GroupCount returns the number of a stream's consumer groups.
 func (d *Dict) GroupCount() int { return treeLen(d.groups) }
 
-// Group returns the group with a name. If it is not found, the result is a new one at the zero ID.
+// Group returns the consumer group with a name. If it is not found, the result is a new, unsaved
+// group at the zero ID.
 func (d *Dict) Group(name string) (_ *Group, found bool) {
 	state, found := treeGet(d.groups, name)
 	if !found {
@@ -111,7 +115,7 @@ func (d *Dict) Group(name string) (_ *Group, found bool) {
 	return &Group{name, state, d}, found
 }
 
-// Groups yields the groups in the order of their names, from a name on.
+// Groups yields the consumer groups in the order of their names, starting at from.
 func (d *Dict) Groups(from string) iter.Seq[*Group] {
 	return func(yield func(*Group) bool) {
 		for name, state := range treeFrom(d.groups, from) {
@@ -122,7 +126,8 @@ func (d *Dict) Groups(from string) iter.Seq[*Group] {
 	}
 }
 
-// DeleteGroup deletes a group, whatever its size, in the time of one search.
+// DeleteGroup deletes a consumer group. Whatever the group's size, that takes the time of one
+// search.
 func (d *Dict) DeleteGroup(name string) {
 	d.groups = treeWithout(d.groups, d.in.undo, name)
 	d.WakeConsumers()
@@ -143,7 +148,7 @@ func (d *Dict) SaveQuietly() {
 // WakeConsumers wakes all blocked consumers of a stream.
 func (d *Dict) WakeConsumers() { d.e.wakeConsumers(d.name) }
 
-// wakeConsumers wakes those of all streams if the name is "".
+// wakeConsumers wakes the blocked consumers of the named stream, or of all streams if name is "".
 func (e *Editor) wakeConsumers(name string) {
 	o := statemachine.Offer{Name: strings.Clone(name), Count: math.MaxInt32, Class: GroupWaitClass}
 	e.offers = append(e.offers, offer{o, e.selected})

@@ -5,16 +5,17 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// rowBytes is what a row counts in Bytes besides its name and content: about what it takes.
+// rowBytes is the approximate memory of a row besides its name and content, as Bytes counts it.
 const rowBytes = 16
 
-// maxRowKept is how much memory a row may leave behind for the next one.
+// maxRowKept is the largest buffer that Editor.row keeps for reuse.
 const maxRowKept = 64 << 10
 
-// table has small rows under names: the keys, the decisions, or what stacks have besides items.
+// table maps names to small rows. Keys, decisions and Dicts have tables, and so have the leases and
+// other records of stacks.
 type table struct {
 	undoRows
-	seed   uint64 // sets its hashes apart from others
+	seed   uint64 // makes its rows' hashes differ from those of other tables
 	frozen bool   // see collection.freeze
 }
 
@@ -36,8 +37,8 @@ func (t *table) freeze() {
 	t.DropIndex()
 }
 
-// countRow takes a row into the sums of its collection, or with -1 out of them. payload is the part
-// of its bytes that is not overhead.
+// countRow adds a row to the sums of its collection if times is 1, and subtracts it if times is -1.
+// payload is the part of the row's size that is not overhead.
 func (e *Editor) countRow(b *base, t *table, name string, row []byte, payload, times int) {
 	e.Cost += len(name) + len(row) + TouchCost
 	bytes := len(name) + len(row) + rowBytes
@@ -46,7 +47,8 @@ func (e *Editor) countRow(b *base, t *table, name string, row []byte, payload, t
 	b.hash += uint64(times) * statemachine.HashBytes(statemachine.HashString(t.seed, name), row)
 }
 
-// keepRow keeps the memory of a row that has been stored, unless it is large.
+// keepRow keeps the buffer of a row that has been stored, to encode the next row, unless it is
+// large.
 func (e *Editor) keepRow(row []byte) {
 	if cap(row) <= maxRowKept {
 		e.row = row
@@ -61,7 +63,8 @@ func (t *table) write(w *codec.Writer, tag Type) {
 	}
 }
 
-// readRow reads a row of a snapshot that begins with so many varints, or fails r.
+// readRow reads a row from a snapshot. It fails r unless the row begins with the given number of
+// varints.
 func readRow(r *codec.Reader, varints int) (row []byte, ok bool) {
 	row = r.Bytes()
 	head := codec.NewDecoder(row)

@@ -13,12 +13,14 @@ import (
 // and a large one keeps at most one old copy of each page. Nothing replicated depends on which of
 // the two ways is taken. Small rows have a third way, which needs less memory: see setAside.
 //
-// Each container has the epoch in which it was created or last forked. If that is not before the
-// open checkpoint, a rollback drops or replaces the container as a whole.
+// An epoch is a counter that rises with each checkpoint and each Freeze. Each container, such as a
+// map or a List, stores the epoch in which it was created or last forked. If that was since the
+// open checkpoint began, its changes need no records: a rollback drops or replaces the container as
+// a whole.
 
 const maxUndoBytes, undoRecordBytes = 256 << 10, 80
 
-// undoLog belongs to all databases.
+// undoLog holds the records that a rollback needs. All databases share one.
 type undoLog struct {
 	epoch    uint64 // rises with each Checkpoint and each Freeze
 	since    uint64 // the epoch of the innermost open checkpoint, or 0
@@ -26,7 +28,7 @@ type undoLog struct {
 
 	records []undoRecord
 	oldRows []byte
-	bytes   int // that the records keep in memory
+	bytes   int // the memory that the records hold
 	sums    []savedSums
 	aside   map[*undoRows]*asideRows
 }
@@ -35,18 +37,20 @@ type undoLog struct {
 // changes need no closure.
 type undoRecord struct {
 	revert     func(*undoRecord)
-	epoch      uint64 // of the container, before the change
+	epoch      uint64 // the container's epoch before the change
 	target     any
 	key, value string
 	a, b       uint64
 }
 
-// needs reports whether a change to a container of an epoch needs a record.
+// needs reports whether a change to a container with the given epoch needs an undo record. It does
+// if the container is older than the innermost open checkpoint.
 func (u *undoLog) needs(epoch uint64) bool { return epoch < u.since }
 
 func (u *undoLog) isFull() bool { return u.bytes >= maxUndoBytes }
 
-// add appends a record that keeps so many bytes of old data. The caller sets its arguments.
+// add appends a record for a container with the given epoch. bytes is the size of the old data that
+// the record holds. The caller sets the record's arguments.
 func (u *undoLog) add(epoch uint64, bytes int, revert func(*undoRecord)) *undoRecord {
 	u.bytes += undoRecordBytes + bytes
 	u.records = append(u.records, undoRecord{})
@@ -93,15 +97,17 @@ func (m *undoRows) record(key string) {
 	}
 }
 
-// asideRows has the first old value of each row that has changed under one checkpoint.
+// asideRows holds the original value of each row that setAside has saved under one checkpoint, and
+// the keys of the rows that did not exist.
 type asideRows struct {
-	epoch, since uint64 // of the undoLog
+	epoch, since uint64 // the undoLog's values when the first row was set aside
 	old, created persistent.Packed
 }
 
-// setAside keeps an old row once the records are full, and reports whether it could. With a fork, a
-// command that changes one row in each page would double the data. A command does this under only
-// one checkpoint for each map, so that it keeps no row twice.
+// setAside saves the old value of a row once the undo records are full, and reports whether it
+// could. It avoids a fork of the map, with which a command that changes one row in each page would
+// double the data. For each map, a command sets rows aside under only one checkpoint, so that no
+// row is saved twice.
 func (m *undoRows) setAside(key string, old []byte, found bool) bool {
 	u := m.undo
 	a := u.aside[m]
@@ -167,7 +173,7 @@ type undoMap[V any] struct {
 	epoch uint64
 }
 
-// recordKey makes a rollback restore one key, whose value takes so many bytes.
+// recordKey makes a rollback restore one key of m. bytes is the size of the key's current value.
 func recordKey[V any](u *undoLog, m *undoMap[V], key string, bytes int) {
 	if u.isFull() {
 		saveMap(u, m)
