@@ -7,12 +7,14 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// An empty directory has no recorded addresses. If it replaces a member, and the list was sorted or
-// shortened since the first start, its position gives it another member's ID or address. So serve
-// asks the listed nodes who they are, and calls Resolve again with their answers.
+// An empty data directory has no recorded addresses, so its node relies on its position in the
+// list. If the node replaces a member, and the list was sorted or shortened since the first start,
+// that position gives it another member's ID or address. To detect this, serve asks the listed
+// nodes for their IDs and addresses, and calls Resolve again with their answers.
 
-// PeersToAsk returns the addresses whose nodes the caller should ask for Input.Answers. It returns
-// nil unless the node is new, and takes its ID or its advertised address from a position.
+// PeersToAsk returns the peer addresses that the caller should query to fill Input.Answers. It
+// returns nil unless this node is new, and takes its ID or its advertised address from a position
+// in the list.
 func (p *Plan) PeersToAsk() (addresses []string) {
 	in, me := p.input, &p.me
 	advertisesEntry := in.Advertise == "" && everywhere(p.Config.Node.PeerListen)
@@ -23,8 +25,8 @@ func (p *Plan) PeersToAsk() (addresses []string) {
 	return p.list.addresses()
 }
 
-// isReordered reports whether a member has answered whose address is at another position than its
-// ID.
+// isReordered reports whether in.Answers shows that the list is not in the order of the IDs: some
+// member's address is at a position that differs from the member's ID.
 func (in *Input) isReordered(list memberList) bool {
 	for id, address := range in.Answers {
 		if key := list.find(address); key != 0 && key != id {
@@ -34,7 +36,9 @@ func (in *Input) isReordered(list memberList) bool {
 	return false
 }
 
-// recordAnswers gives a new node the answers as recorded addresses, if they contradict the list.
+// recordAnswers handles a new node for which in.Answers contradicts the order of the list. It makes
+// the answers the node's recorded addresses, unless a running member has answered with the node's
+// own ID. With --id auto it also warns that the ID may be wrong.
 func (in *Input) recordAnswers(list memberList, me *identity) {
 	stored := &me.record
 	if stored.isMember || me.id == 0 || !in.isReordered(list) {

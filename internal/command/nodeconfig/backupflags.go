@@ -32,7 +32,8 @@ func (f *backupFlags) check() error {
 	return nil
 }
 
-// options returns the flags with an absolute folder, since a service may change its directory.
+// options returns the backup options. It makes the folder's path absolute, because a service may
+// change its working directory.
 func (f *backupFlags) options() backup.Options {
 	o := f.Options
 	if absolute, err := filepath.Abs(o.Folder); o.Folder != "" && err == nil {

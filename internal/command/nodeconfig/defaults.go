@@ -8,8 +8,8 @@ import (
 )
 
 // Some flags take 0 or an empty string to mean their default. Such a value often comes from a
-// variable that was not set, or from a user who means "none". Released programs accept it, so it is
-// a warning and no error.
+// variable that was not set, or from a user who means "none". Earlier releases accept such a value,
+// so it causes a warning and not an error.
 
 const zeroMark = "zero means default"
 
@@ -23,7 +23,8 @@ func ZeroMeansDefault(flags *pflag.FlagSet, names ...string) {
 	}
 }
 
-// ZeroWarning returns the warning for a flag that was given, or "" if its value is used.
+// ZeroWarning returns a warning if f is marked with ZeroMeansDefault and its value is 0 or empty.
+// Otherwise it returns "". Call it only for a flag that the user has set.
 func ZeroWarning(f *pflag.Flag) string {
 	value := strings.Trim(f.Value.String(), " ,")
 	if f.Value.Type() != "string" && strings.TrimRight(value, "sB") == "0" {

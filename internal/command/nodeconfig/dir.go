@@ -56,15 +56,15 @@ func checkDir(setting, dir string) error {
 		WithNext("Nothing was changed. Use %s to give the node a new or empty directory.", setting)
 }
 
-// foreignFiles returns the names in a new node's directory that no node has written. It ignores
-// hidden files and lost+found.
+// foreignFiles returns the names of the files in dir that a node would not have written. It ignores
+// hidden files and lost+found, and returns nil if dir already is a data directory.
 func foreignFiles(dir string) (names []string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil || IsDataDir(dir) {
 		return nil // the node reports an unreadable directory when it opens it
 	}
 	if info, err := os.Stat(filepath.Join(dir, storage.RepairName)); err == nil && !info.IsDir() {
-		return nil // a repair was interrupted between the old identity and the new one
+		return nil // a repair was interrupted before it wrote the new identity file
 	}
 	for _, e := range entries {
 		name := e.Name()
@@ -91,8 +91,8 @@ func formatFew(names []string) string {
 const nestedDepth = 3
 
 // hasNodeData reports whether dir, or a directory up to depth levels below it, has a node's
-// identity, log or snapshot. A new node there would hide a wrong path or a lost file behind an
-// empty cluster.
+// identity, log or snapshot. Such files suggest a wrong path or a lost file, and a new node that
+// started in dir would hide that mistake behind an empty cluster.
 func hasNodeData(dir string, depth int) bool {
 	entries, _ := os.ReadDir(dir)
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
@@ -115,8 +115,9 @@ func hasIdentity(path string) bool {
 	return err == nil
 }
 
-// isMember reports whether a directory belongs to a member of a cluster. A directory whose identity
-// is damaged or under repair does too: the node deals with that when it opens the directory.
+// isMember reports whether a directory belongs to a member of a cluster. It also returns true if
+// the identity file is damaged or a repair is in progress: the node handles both when it opens the
+// directory.
 func isMember(path string) bool {
 	if _, err := os.Stat(filepath.Join(path, storage.RepairName)); err == nil {
 		return true

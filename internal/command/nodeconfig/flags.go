@@ -17,11 +17,11 @@ import (
 
 // Program describes the application whose node is configured.
 type Program struct {
-	Name        string // of the executable, and of the default data directory
+	Name        string // name of the executable, and prefix of the default data directory
 	Version     string
 	API         gateway.Application
 	Engines     Engines              // default: only replica.Native
-	DefaultPort int                  // of --port
+	DefaultPort int                  // default value of --port
 	HasRESP     bool                 // the program has a server of the Redis protocol
 	Queues      *server.QueueListing // nil unless the program has queues
 }
@@ -44,7 +44,8 @@ type Input struct {
 	// Addresses is Options.Cluster, which takes the place of --cluster.
 	Addresses []string
 
-	// Listener and Dial are those of Options. Resolve neither uses nor closes the listener.
+	// Listener and Dial are Options.Listener and Options.Dial. Resolve neither accepts connections
+	// from the listener nor closes it.
 	Listener net.Listener
 	Dial     transport.DialFunc
 
@@ -54,16 +55,16 @@ type Input struct {
 	// Given has the flags that the user has set, by name, with their values.
 	Given map[string]string
 
-	// Only the command line uses these flags.
+	// The following flags are meant for the serve command, and not for an embedded node.
 	Port       uint16
 	ConfigFile string
 	LogFormat  string
 	LogLevel   string
 	StopWait   time.Duration
-	Dev        string // directory of the dev cluster that has started the node; "": none has
+	Dev        string // directory of the dev cluster that started the node, if any
 
-	embedded bool     // the input comes from Options
-	warnings []string // about Options.Flags
+	embedded bool     // the input comes from Options, not from serve
+	warnings []string // about Options.Flags and --id auto; Resolve adds them to Plan.Warnings
 	autoID   bool     // --id auto
 	cluster  string
 	resp     RESP
@@ -143,7 +144,7 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 		"election timeout T; each timeout is random in [T, 2T)")
 	fs.DurationVar(&in.diskTimeout, "disk-timeout", 2*time.Second,
 		"a leader steps down if a disk write stalls for longer than this")
-	if !in.embedded { // a program stops its node by itself
+	if !in.embedded { // a program that embeds a node stops the node itself
 		fs.DurationVar(&in.StopWait, "stop-wait", 0, "at SIGTERM or Ctrl-C, go on serving for up to "+
 			"this long, until a majority of the voters is available without this node (default off)")
 		ZeroMeansDefault(fs, "stop-wait")
@@ -173,7 +174,7 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 	fs.BoolVar(&in.enableFaults, "enable-faults", false,
 		"enable fault injection at /v1/faults; requires a loopback address, or tokens")
 	fs.StringVar(&in.Dev, "dev", "", "")
-	// Only dev uses it, for its nodes.
+	// Only the dev command sets this flag, for the nodes that it starts.
 	_ = fs.MarkHidden("dev")
 	fs.BoolVar(&in.insecureBind, "insecure-bind", false,
 		"allow listen addresses that other machines can reach, even without TLS and tokens")
@@ -199,7 +200,8 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 		"no limit (default "+in.API.QuotaShare().Name+
 		" of the node's memory when the cluster is created)")
 	in.maxScriptSteps, in.maxScriptBytes.byteSize = api.NewClusterSteps, api.DefaultScriptBytes
-	if !in.API.IsService() || in.embedded { // Options.Flags has accepted these in every release
+	// A service's serve command lacks these flags. Options.Flags has accepted them in every release.
+	if !in.API.IsService() || in.embedded {
 		fs.Uint64Var(&in.maxScriptSteps, "max-script-steps", in.maxScriptSteps,
 			"cluster setting: maximum work of a Redis command, transaction or script")
 		fs.Var(&in.maxScriptBytes, "max-script-bytes", "cluster setting: maximum memory of a Redis "+

@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 )
 
-// Founders checks the addresses of a call of Bootstrap, and returns them in the form in which nodes
-// advertise them. With hasDial, an address is any string that Options.Dial understands.
+// Founders validates the peer addresses given to Node.Bootstrap, and returns them in the form in
+// which nodes advertise them. If hasDial is true, an address may be any string that Options.Dial
+// understands, and not only host:port.
 func Founders(given []string, hasDial bool) ([]string, error) {
 	if len(given) == 0 {
 		return nil, errors.New("the list is empty: give the peer address of every founder, also " +

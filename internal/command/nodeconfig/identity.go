@@ -9,23 +9,25 @@ import (
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
-// identity is who a node is.
+// identity is the result of Input.identify: a node's ID, data directory and entry of the list.
 type identity struct {
 	id     uint64 // 0: the cluster assigns it
 	dir    string
-	entry  string // its own address in the list, or "" if the list has none
+	entry  string // the node's own address in the list, or "" if it is not listed
 	record record
 
-	joins    bool // it never founds a cluster
-	unlisted bool // --id auto and --name, on a machine that is no founder's and is not in the list
-	host     host // zero without --id auto
+	joins bool // the node joins an existing cluster, and never forms a new one
+	// unlisted is true if the node has --id auto and --name, no entry of the list has this machine's
+	// host name, and the data directory is not a founder's.
+	unlisted bool
+	host     host // this machine's host name; zero without --id auto
 }
 
-// identify returns the node's data directory, its ID, and its own entry of the list. Each is taken
-// from the first source that has one.
+// identify returns the node's data directory, its ID, and its own entry of the list. For each of
+// the three it tries several sources in order, and takes the first result.
 //
-// The order of the list gives the IDs only at the first start. After that it may be sorted,
-// shortened or extended, so the data directory and the host name come before the position.
+// The order of the list gives the IDs only at the first start. After that the list may be sorted,
+// shortened or extended, so the data directory and the host name take precedence over the position.
 func (in *Input) identify(list memberList) (me identity, err error) {
 	if me.host, err = in.lookUpHost(list); err != nil {
 		return me, err
@@ -57,7 +59,7 @@ func (in *Input) identify(list memberList) (me identity, err error) {
 	case me.host.key() != 0:
 		me.id = me.host.key()
 	default:
-		me.id = stored.id // of a node whose first start is not complete
+		me.id = stored.id // the ID from an incomplete first start, or 0
 	}
 	me.joins = in.Join || me.id == 0 || me.unlisted && stored.isMember
 	if err := in.checkID(list, &me); err != nil {
@@ -65,7 +67,8 @@ func (in *Input) identify(list memberList) (me identity, err error) {
 	}
 
 	if stored.id != me.id && stored.id != 0 {
-		me.record = record{isMember: stored.isMember} // another node's: the node will refuse it
+		// The directory is another node's, so ignore its contents. The node will refuse to open it.
+		me.record = record{isMember: stored.isMember}
 	}
 	in.recordAnswers(list, &me)
 	me.entry = cmp.Or(
@@ -87,14 +90,15 @@ func (r *record) memberID() uint64 {
 	return r.id
 }
 
-// joinsByName reports whether the node was told to join with a name and without an ID.
+// joinsByName reports whether the node has --join and --name but no --id, so that the cluster
+// assigns its ID.
 func (in *Input) joinsByName() bool {
 	_, hasID := in.Given["id"]
 	return in.Join && in.Name != "" && !in.autoID && (in.ID == 0 || !in.embedded && !hasID)
 }
 
-// needsAssignedID reports whether a node with --id auto, which is no member yet, must join under
-// its name because the list does not give it an ID.
+// needsAssignedID reports whether a node with --id auto and --name, which is not a member yet, must
+// let the cluster assign its ID, because the list does not give it a reliable one.
 func (in *Input) needsAssignedID(list memberList, me *identity) bool {
 	stored := &me.record
 	switch {
@@ -109,8 +113,8 @@ func (in *Input) needsAssignedID(list memberList, me *identity) bool {
 	return me.host.key() != 0 && in.isReordered(list)
 }
 
-// checkID returns an error if the node has no ID and cannot get one, or if its directory is on
-// another member's machine.
+// checkID returns an error if the node has no ID and cannot get one. With --id auto it also returns
+// an error if the data directory belongs to one member and this machine to another.
 func (in *Input) checkID(list memberList, me *identity) error {
 	switch {
 	case in.autoID:
@@ -124,17 +128,18 @@ func (in *Input) checkID(list memberList, me *identity) error {
 // hasIDs reports whether the entries of the list have the form ID=HOST:PORT.
 func (in *Input) hasIDs() bool { return strings.Contains(in.cluster, "=") }
 
-// hasPositions reports whether a position in the list may stand for this node's ID. It does not for
-// a node whose ID was assigned, nor for a joining node whose Options give its own address.
+// hasPositions reports whether this node's ID may be used as a position in the list, to find its
+// entry. That is not so if the cluster assigned the ID, or if the node joins and Options.Peer or
+// Options.Listener gives its address.
 func (in *Input) hasPositions(me *identity) bool {
 	isAssigned := in.joinsByName() || me.unlisted && me.record.isMember
 	return !isAssigned && !(in.embedded && in.Join && (in.Peer != "" || in.Listener != nil))
 }
 
-// knowsCluster reports whether the node has the recorded addresses of its cluster.
+// knowsCluster reports whether the members' recorded addresses are available.
 func (me *identity) knowsCluster() bool { return me.record.current != nil }
 
-// entryWithID returns the entry that has the node's ID before its =.
+// entryWithID returns the address of the entry ID=HOST:PORT that has this node's ID, or "".
 func (in *Input) entryWithID(list memberList, me *identity) string {
 	if !in.hasIDs() {
 		return ""
@@ -142,8 +147,9 @@ func (in *Input) entryWithID(list memberList, me *identity) string {
 	return list[me.id]
 }
 
-// entryInFlags returns the entry that --advertise-peer or --peer names. It comes before the
-// recorded address, because two members may swap their addresses.
+// entryInFlags returns the entry that equals --advertise-peer or --peer, or "" if there is none or
+// no addresses are recorded. This entry takes precedence over the recorded address, because two
+// members may swap their addresses.
 func (in *Input) entryInFlags(list memberList, me *identity) string {
 	if !me.knowsCluster() {
 		return ""
@@ -151,7 +157,8 @@ func (in *Input) entryInFlags(list memberList, me *identity) string {
 	return in.flagsIn(list)
 }
 
-// flagsIn returns the address of --advertise-peer or --peer that the list has, or "".
+// flagsIn returns the address of --advertise-peer, or else of --peer, if the list contains it and
+// it is not a wildcard address. Otherwise it returns "".
 func (in *Input) flagsIn(list memberList) string {
 	for _, given := range []string{in.Advertise, in.Peer} {
 		if address, _ := bareAddress(given); !everywhere(address) && list.find(address) != 0 {
@@ -161,8 +168,9 @@ func (in *Input) flagsIn(list memberList) string {
 	return ""
 }
 
-// entryRecorded returns the entry that is the node's recorded address. A node that joins over its
-// program's own network takes none, because its entry would override its listener's address.
+// entryRecorded returns the entry that equals the node's recorded address, or "". It returns "" for
+// a node that joins with Options.Listener or Options.Dial and has no position (see hasPositions),
+// because the entry would override the address of its listener.
 func (in *Input) entryRecorded(list memberList, me *identity) string {
 	if !in.hasPositions(me) && (in.Listener != nil || in.Dial != nil) {
 		return ""
@@ -170,8 +178,9 @@ func (in *Input) entryRecorded(list memberList, me *identity) string {
 	return list.entry(me.record.recorded(me.id))
 }
 
-// entryAtPosition returns the entry at the position of the node's ID, as for a new node or one that
-// has moved, unless that is another member's recorded address.
+// entryAtPosition returns the entry whose position is the node's ID. This finds the entry of a new
+// node, or of a node whose address has changed. It returns "" if that entry is another member's
+// recorded address.
 func (in *Input) entryAtPosition(list memberList, me *identity) string {
 	if !in.hasPositions(me) || me.record.otherAt(list[me.id], me.id) != 0 {
 		return ""
@@ -179,12 +188,14 @@ func (in *Input) entryAtPosition(list memberList, me *identity) string {
 	return list[me.id]
 }
 
-// entryLeftOver returns the only entry that is nobody's recorded address, to a node that has none
-// either: its log may be damaged, or may not have reached its admission.
+// entryLeftOver finds the entry of a member that has no recorded address, by elimination: if
+// exactly one entry is not the recorded address of any member, it returns that entry, and otherwise
+// "". A member may lack a recorded address because its log is damaged, or ends before the log entry
+// that admitted it.
 func (in *Input) entryLeftOver(list memberList, me *identity) string {
 	stored := &me.record
 	if !me.knowsCluster() || stored.recorded(me.id) != "" || !in.hasPositions(me) || in.hasIDs() ||
-		in.Join && list[me.id] == "" { // such a node need not be listed
+		in.Join && list[me.id] == "" { // a joining node need not be listed
 		return ""
 	}
 	var left []string
@@ -199,7 +210,8 @@ func (in *Input) entryLeftOver(list memberList, me *identity) string {
 	return left[0]
 }
 
-// defaultDir returns the data directory of a new node with this ID, or with its name if id is 0.
+// defaultDir returns the default data directory for a node ID, such as drystone-1. If id is 0, the
+// directory is named after the node's --name instead.
 func (in *Input) defaultDir(id uint64) string {
 	if id == 0 {
 		return in.Program.Name + "-" + url.PathEscape(in.Name)

@@ -18,17 +18,19 @@ func (s *scaledSize) Set(text string) error {
 	return s.byteSize.Set(text)
 }
 
-// within returns the flag's value if it was given. Otherwise it returns the default, or share if
-// that is less. A share of 0 means that the node's memory is not known.
+// within returns the flag's value if the user gave one. Otherwise it returns the smaller of the
+// flag's default and share, which is the flag's part of the node's memory in bytes. A share of 0
+// means that the node's memory is not known, and the default applies.
 func (s *scaledSize) within(share int64) int64 {
-	const granule = 64 << 10 // also the minimum of every such flag
+	const granule = 64 << 10 // also the minimum of --segment-bytes and --max-inflight-bytes
 	if s.given || share == 0 {
 		return int64(s.byteSize)
 	}
 	return min(int64(s.byteSize), max(granule, share/granule*granule))
 }
 
-// raisedTo is like within, for a default that grows with share, in whole MiB, up to a maximum.
+// raisedTo returns the flag's value if the user gave one. Otherwise it returns the larger of the
+// flag's default and share, after it has rounded share down to whole MiB and capped it at maximum.
 func (s *scaledSize) raisedTo(share, maximum int64) uint64 {
 	if s.given {
 		return uint64(s.byteSize)
@@ -42,10 +44,12 @@ func describeDefault(fs *pflag.FlagSet, name, text string) {
 	f.Usage, f.DefValue = f.Usage+" (default "+text+")", "0"
 }
 
-// tuneMemory applies the flags whose defaults are shares of the node's memory, limit. At the quota,
-// the data, the log and the requests in flight together stay below health.Heap.MaxLive. The
-// deduplication table is not smaller than the quota of a small node, because a consumer with
-// idempotency keys moves the data there.
+// tuneMemory applies the flags whose defaults are shares of limit, the node's memory in bytes. The
+// shares are such that when the data reaches its quota, the data, the log and the requests in
+// flight together stay below health.Heap.MaxLive.
+//
+// On a small node, the deduplication table may grow as large as the quota. A consumer that uses
+// idempotency keys moves the data into that table, because the table stores the replies.
 func (in *Input) tuneMemory(c *node.Config, limit int64) {
 	c.MemoryBytes = limit
 	c.SegmentBytes = in.segmentBytes.within(shares.Segment.Of(limit))

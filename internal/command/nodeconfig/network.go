@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 )
 
-// setOwnNetwork is like setOwnAddresses, for Options with a Listener or a Dial. No earlier release
-// had those, so every rule here applies to members too.
+// setOwnNetwork is like setOwnAddresses, for Options with a Listener or a Dial. Release 0.5 had
+// neither, so there are no older Options to tolerate (see refuseUnlessReleased): a violation is an
+// error even if the node is already a member.
 func (p *Plan) setOwnNetwork(own string) (err error) {
 	in, c := p.input, &p.Config.Node
 	c.PeerListener, c.Dial = in.Listener, in.Dial
@@ -20,7 +21,7 @@ func (p *Plan) setOwnNetwork(own string) (err error) {
 		return failure.Usage("Options.Dial without Options.Listener needs a port for peers: set "+
 			"Options.Peer to a host:port, because the node cannot listen at %q", cmp.Or(in.Peer, own))
 	}
-	// Only Dial knows how the node's entry leads to its listener, so the entry comes first.
+	// Prefer own to the listener's address: only Dial can map the node's entry to its listener.
 	c.AdvertisePeer = cmp.Or(in.Advertise, own)
 	if in.Dial != nil {
 		return checkDialable("Options.Advertise", c.AdvertisePeer)
@@ -31,7 +32,8 @@ func (p *Plan) setOwnNetwork(own string) (err error) {
 	return nil
 }
 
-// checkDialable returns an error unless the roster can hold an address for Options.Dial.
+// checkDialable validates an address that is meant for Options.Dial. Any nonempty string that the
+// roster can store is valid. setting names the address in the error.
 func checkDialable(setting, address string) error {
 	if address == "" || !members.Valid("", address) {
 		return failure.Usage("%s is %.60q: an address for Options.Dial must have 1 to 300 bytes of "+
@@ -40,7 +42,7 @@ func checkDialable(setting, address string) error {
 	return nil
 }
 
-// tcpAddress returns the host:port of a listener, or "" if it does not accept from a TCP port.
+// tcpAddress returns the host:port of a listener, or "" if it is not a TCP listener.
 func tcpAddress(l net.Listener) string {
 	a := l.Addr()
 	if _, _, err := net.SplitHostPort(a.String()); err != nil ||

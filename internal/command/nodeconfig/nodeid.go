@@ -41,7 +41,8 @@ func (f nodeIDFlag) Set(text string) error {
 	return nil
 }
 
-// host is this machine's host name, and the entries of --cluster that it selects.
+// host holds this machine's host name, and the keys of the entries of --cluster that have that host
+// name (see selects).
 type host struct {
 	name string
 	keys []uint64
@@ -65,10 +66,11 @@ func (in *Input) lookUpHost(list memberList) (host, error) {
 	return h, nil
 }
 
-// hostname is a variable so that a test can be on several machines.
+// hostname is a variable so that a test can simulate several machines.
 var hostname = os.Hostname
 
-// key returns the position or ID of the one entry that the host name selects, or 0.
+// key returns the key (position or ID) of the entry that has this machine's host name. It returns 0
+// unless there is exactly one such entry.
 func (h host) key() uint64 {
 	if len(h.keys) != 1 {
 		return 0
@@ -76,8 +78,8 @@ func (h host) key() uint64 {
 	return h.keys[0]
 }
 
-// selects reports whether the host of an address is the host name, or begins with it and a dot.
-// Letter case is ignored, as in DNS.
+// selects reports whether an address refers to this machine by name: its host is h.name, or h.name
+// followed by a domain. Letter case is ignored, as in DNS.
 func (h host) selects(address string) bool {
 	name, _, err := net.SplitHostPort(address)
 	return err == nil && strings.HasPrefix(strings.ToLower(name)+".", strings.ToLower(h.name)+".")
@@ -90,9 +92,9 @@ func (h host) selectFrom(list memberList) []uint64 {
 // checkAutoID returns an error if --id auto has found no ID, or has found the directory of one
 // member on the machine of another.
 //
-// If the host name does not select one entry, a node that has an ID only gets a warning: the
-// machine may have been renamed, or get its name from DHCP later, and systemd never restarts a node
-// after a usage error.
+// If the host name does not match exactly one entry, but the data directory has an ID, checkAutoID
+// only adds a warning. The machine may have been renamed, or may get its name from DHCP later, and
+// systemd never restarts a node after a usage error.
 func (in *Input) checkAutoID(list memberList, me *identity) error {
 	h, stored := me.host, &me.record
 	name := words.Quote(h.name)
@@ -129,8 +131,9 @@ func (in *Input) checkAutoID(list memberList, me *identity) error {
 		"moved here, start it with --id %[1]d and --peer.\nNothing was changed.", me.id)
 }
 
-// findDefaultDir returns the data directory of a node with --id auto and without --dir. The name of
-// an existing directory has the ID of its first start, which need not be the node's position now.
+// findDefaultDir returns the data directory of a node with --id auto and without --dir. It has to
+// search, because an existing directory is named after the node's ID at its first start, and the
+// node's position in the list may have changed since.
 func (in *Input) findDefaultDir(list memberList, h host) string {
 	byName, byPosition := in.defaultDir(0), in.defaultDir(h.key())
 	if h.key() != 0 && in.hasIDs() && !IsDataDir(byName) {
@@ -181,8 +184,8 @@ func (in *Input) findDefaultDir(list memberList, h host) string {
 	return byPosition // byName if the host name selects no entry
 }
 
-// existingDefaultDirs returns the data directories in the working directory that defaultDir may
-// have named.
+// existingDefaultDirs returns the data directories in the working directory whose names have the
+// form that defaultDir returns.
 func (in *Input) existingDefaultDirs() (dirs []string) {
 	entries, _ := os.ReadDir(".") // the node reports an error when it creates its directory
 	for _, e := range entries {
@@ -195,9 +198,10 @@ func (in *Input) existingDefaultDirs() (dirs []string) {
 	return dirs
 }
 
-// addressLike returns the address that the list would have for this machine, or "" if its entries
-// do not show one: they must be host names in one domain. The port is that of listen, or else the
-// one that all entries have.
+// addressLike derives a peer address for this machine, which is not listed, from the pattern of the
+// list: this machine's host name, in the domain of the entries. The port is that of the address
+// listen, or, if listen is "", the port that all entries share. addressLike returns "" if the
+// entries are not all host names in one domain, or if it finds no port.
 func (h host) addressLike(list memberList, listen string) string {
 	domains, ports := map[string]bool{}, map[string]bool{}
 	var domain, port string

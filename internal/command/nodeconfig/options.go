@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
-// optionFields has the field of drystone.Options for each flag that Options.Flags refuses.
+// optionFields maps each flag that is not allowed in Options.Flags to the field of drystone.Options
+// that replaces it.
 var optionFields = map[string]string{
 	"id":             "ID",
 	"name":           "Name",
@@ -27,8 +28,9 @@ var optionFields = map[string]string{
 	"config":         "Flags",
 }
 
-// ForOptions returns the input for a node inside another program. flags is Options.Flags. The
-// caller sets the fields that Options has, and then calls Resolve.
+// ForOptions returns the Input for a node that is embedded in another program. flags is
+// Options.Flags. The caller copies the other fields of Options into the Input, and then calls
+// Resolve.
 func ForOptions(program Program, flags []string) (Input, error) {
 	in := Input{Program: program, Given: map[string]string{}, embedded: true}
 	fs := pflag.NewFlagSet(program.Name, pflag.ContinueOnError)
@@ -55,7 +57,8 @@ func ForOptions(program Program, flags []string) (Input, error) {
 	return in, err
 }
 
-// setting returns the name under which the user has set a flag: --peer, or Options.Peer.
+// setting returns the name by which the user knows a flag, for messages: "--peer" for serve, and
+// "Options.Peer" for an embedded node.
 func (in *Input) setting(flag string) string {
 	if field := optionFields[flag]; in.embedded && field != "" {
 		return "Options." + field
@@ -63,7 +66,8 @@ func (in *Input) setting(flag string) string {
 	return "--" + flag
 }
 
-// errorPrefix returns what precedes an error that begins with the invalid value of a flag.
+// errorPrefix returns the name of a flag for the start of a message that continues with the flag's
+// invalid value: "--peer", or "Options.Peer:" with a colon.
 func (in *Input) errorPrefix(flag string) string {
 	if in.embedded {
 		return in.setting(flag) + ":"
@@ -71,8 +75,9 @@ func (in *Input) errorPrefix(flag string) string {
 	return in.setting(flag)
 }
 
-// refuseUnlessReleased returns err, the violation of a rule that Options did not have in release
-// 0.5. Options that 0.5 accepted must still start a node, so they get a warning instead.
+// refuseUnlessReleased handles err, the violation of a rule that release 0.5 did not apply to
+// Options. Options that 0.5 accepted must still start a node, so it adds a warning and returns nil
+// for them. For serve, and for Options with a Listener or a Dial, it defers to refuseUnlessMember.
 func (p *Plan) refuseUnlessReleased(err error) error {
 	if in := p.input; !in.embedded || in.Listener != nil || in.Dial != nil { // 0.5 had neither
 		return p.refuseUnlessMember(err)
@@ -81,8 +86,8 @@ func (p *Plan) refuseUnlessReleased(err error) error {
 	return nil
 }
 
-// refuseUnlessMember is like refuseUnlessReleased, for Options with which no release has started a
-// new node.
+// refuseUnlessMember returns err, unless the node is embedded and already a member: then it adds a
+// warning and returns nil. It is for invalid Options with which no release could start a new node.
 func (p *Plan) refuseUnlessMember(err error) error {
 	if !p.input.embedded || !p.me.record.isMember {
 		return err

@@ -10,7 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
-// ownAddress returns this node's entry of the list, or else the address that takes its place.
+// ownAddress returns the default for both the listen address and the advertised address of this
+// node's peer port. That is normally the node's entry of the list. Without a usable entry, the
+// address comes from the node's other settings or from its data directory.
 func (p *Plan) ownAddress() (own string, err error) {
 	const anyLoopbackPort = "127.0.0.1:0"
 	in, me := p.input, &p.me
@@ -55,22 +57,26 @@ func (p *Plan) ownAddress() (own string, err error) {
 	return own, err
 }
 
-// followsHTTP reports whether the node's peer port is by default the one below its HTTP port. That
-// holds for a node with --join that has no position in the list, also when --http changes.
+// followsHTTP reports whether the node's peer port defaults to the port below its HTTP port, and so
+// moves when --http changes. That holds for `serve --join` if the node has no position in the list,
+// unless identity.unlisted is set.
 func (p *Plan) followsHTTP() bool {
 	in := p.input
 	return in.Join && !in.embedded && !p.me.unlisted && (p.list[p.me.id] == "" || in.joinsByName())
 }
 
-// isBehindEntry reports whether such a node advertises its entry but cannot listen there, as behind
-// a container's published port.
+// isBehindEntry reports whether the node cannot listen on its own entry of the list, because the
+// entry's host is not this machine. An example is a node behind a container's published port. It
+// applies only if followsHTTP is true, and the node has --advertise-peer but no --peer.
 func (p *Plan) isBehindEntry() bool {
 	host, _, _ := net.SplitHostPort(p.me.entry)
 	return p.followsHTTP() && p.input.Peer == "" && p.input.Advertise != "" && !isThisMachine(host)
 }
 
-// unlistedAddress returns the address of a node without an entry, if its own flags give none that
-// other machines can use. It returns "" if nothing shows one.
+// unlistedAddress returns a peer address for a node that has no entry in the list, and no listen
+// address that other machines can use. It tries --advertise-peer, an address derived from the host
+// name, an entry that leads to this machine, and the recorded address, in that order. It returns ""
+// if none of them applies.
 func (p *Plan) unlistedAddress() string {
 	in, me := p.input, &p.me
 	listen, _ := bareAddress(in.Peer)
@@ -91,8 +97,8 @@ func (p *Plan) unlistedAddress() string {
 	return cmp.Or(advertised, byHost, byPort, recorded)
 }
 
-// localEntry returns the entry of the list that leads to a wildcard listen address: it has that
-// port, and an address of this machine. It returns "" if there is none.
+// localEntry returns the entry of the list that leads to the wildcard address listen: the entry has
+// the same port, and its host is this machine. It returns "" if there is none.
 func (p *Plan) localEntry(listen string) string {
 	_, ownPort, _ := net.SplitHostPort(listen)
 	for _, address := range p.list.addresses() {
@@ -115,8 +121,8 @@ func isThisMachine(host string) bool {
 	})
 }
 
-// setOwnAddresses sets where the node listens for peers, and what it advertises. own is the default
-// of both.
+// setOwnAddresses sets the address on which the node listens for peers, and the address that it
+// advertises. own, the result of ownAddress, is the default of both.
 func (p *Plan) setOwnAddresses(own string) error {
 	in, c := p.input, &p.Config.Node
 	peer := own
@@ -139,9 +145,10 @@ func (p *Plan) setOwnAddresses(own string) error {
 	return nil
 }
 
-// unlessTaken returns the address that a node with a wildcard listen address advertises: own,
-// unless that is another member's recorded address. Nothing shows that own leads to this node, and
-// the other nodes would look for this node where that member is.
+// unlessTaken returns the address to advertise for a node that listens on a wildcard address. That
+// is own, unless own is another member's recorded address: nothing shows that own leads to this
+// node, and its peers would dial the other member instead. In that case unlessTaken adds a warning,
+// and returns this node's recorded address, or else its listen address.
 func (p *Plan) unlessTaken(own string) string {
 	in, me := p.input, &p.me
 	other := me.record.otherAt(own, me.id)

@@ -38,8 +38,9 @@ func (p *Plan) setPeers() error {
 	return nil
 }
 
-// addressSource returns how far the node can trust the address that it advertises. Only a member
-// checks that address.
+// addressSource returns where the node's advertised address came from: stated in its settings,
+// recorded in its data directory, or guessed. The node verifies an address that is not stated. Only
+// a member does so, so the address of any other node counts as stated.
 func (p *Plan) addressSource() membership.AddressSource {
 	in, me, c := p.input, &p.me, &p.Config.Node
 	isNamed := in.Advertise != "" || in.hasIDs() || me.host.key() != 0
@@ -54,8 +55,8 @@ func (p *Plan) addressSource() membership.AddressSource {
 	return membership.AddressGuessed
 }
 
-// clusterByID returns the peer addresses by node ID, or nil if the list of a joining node has no
-// IDs. own is the result of ownAddress.
+// clusterByID returns the peer addresses by node ID. It returns nil for a joining node that is
+// embedded or whose configuration has no ID. own is the result of ownAddress.
 func (p *Plan) clusterByID(own string) memberList {
 	me, c := &p.me, &p.Config.Node
 	switch {
@@ -69,7 +70,8 @@ func (p *Plan) clusterByID(own string) memberList {
 	return p.list
 }
 
-// list returns the entries of --cluster, or those of Options.Cluster, which are not checked yet.
+// list returns the entries of --cluster or of Options.Cluster. It validates only --cluster;
+// checkOptionsCluster validates Options.Cluster later.
 func (in *Input) list() (memberList, error) {
 	list, err := parseMembers(in.cluster)
 	if err != nil {
@@ -117,8 +119,8 @@ func (p *Plan) checkClusterEntry(position int, given string) error {
 	return p.refuseUnlessReleased(err)
 }
 
-// setJoin sets the addresses of the nodes that a joining node asks. If there are none, the node
-// waits to be added.
+// setJoin sets the peer addresses to which a joining node sends its request to join: all entries of
+// the list but its own. If there are none, the node waits until a member adds it.
 func (p *Plan) setJoin(own string) error {
 	in, c := p.input, &p.Config.Node
 	for _, address := range p.list.addresses() {
@@ -157,7 +159,7 @@ func (p *Plan) hostAndPort(flag, given string) (string, error) {
 		cause = formatHTTPAddressError(err)
 	}
 	err = failure.Usage("%s %s", p.input.errorPrefix(flag), cause)
-	if flag == "advertise-peer" { // no release has accepted such a value
+	if flag == "advertise-peer" { // no release has accepted an invalid value here
 		return "", err
 	}
 	if !canListenAt(given) {
@@ -182,16 +184,18 @@ func everywhere(address string) bool {
 	return err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
 }
 
-// peerBeside returns the peer address of a node without one in its flags: the port below its HTTP
-// port.
+// peerBeside returns the default peer address for an HTTP listen address: the same host, and the
+// port below the HTTP port.
 func peerBeside(httpListen string) string {
 	host, port, _ := net.SplitHostPort(httpListen)
 	n, _ := strconv.Atoi(port)
 	return net.JoinHostPort(host, strconv.Itoa(max(n-1, 0)))
 }
 
-// Advertised returns the address of a client port that others are given: the flag's, or else the
-// listen address. If that stands for all interfaces, the host of the peer address is used.
+// Advertised returns the address to advertise for a client port, such as HTTP. flag is the value of
+// the port's --advertise flag, and wins if it is set. Otherwise the result is the listen address,
+// listening. If that is a wildcard address, its host is replaced with the host of the advertised
+// peer address.
 func (p *Plan) Advertised(flag, listening string) string {
 	host, _, _ := net.SplitHostPort(p.Config.Node.AdvertisePeer)
 	if everywhere(listening) && host != "" {

@@ -13,18 +13,19 @@ import (
 // record is what a data directory holds about its node and its cluster. An empty directory has the
 // zero value.
 type record struct {
-	id      uint64 // 0: it has none, or it is unreadable
+	id      uint64 // the node ID; 0 if the directory has none, or it is unreadable
 	err     error  // why the identity is unreadable
 	cluster string
 
-	isMember   bool // see the function of that name
-	isFounder  bool // it has formed its cluster, and not joined it
+	isMember   bool // the result of the function isMember
+	isFounder  bool // the node helped to form its cluster, and did not join it later
 	isRemoved  bool
-	isRestored bool // it holds restored data, and belongs to no cluster yet
-	awaitsID   bool // it has asked to join without an ID, and has no answer yet
+	isRestored bool // the directory holds restored data, and belongs to no cluster yet
+	awaitsID   bool // the node has asked to join without an ID, and has no answer yet
 
-	// current has the recorded address of each member and of each vacant ID, and former that of each
-	// removed member. An address is "" if none is recorded.
+	// current holds the recorded addresses of the members, and of the vacant IDs, which are reserved
+	// for a node that has yet to join. former holds the addresses of removed members. An address is ""
+	// if none is recorded.
 	current, former memberList
 }
 
@@ -56,8 +57,8 @@ func readRecord(path string, list memberList) record {
 	return r
 }
 
-// readAddresses sets the recorded addresses: those of the newest roster, or else those that the
-// founders had at their first start.
+// readAddresses sets r.current and r.former. It takes each address from the newest roster. If the
+// roster has none for a founder, it takes the founder's address at the cluster's first start.
 func (r *record) readAddresses(path string) {
 	stored, newest := peekConfiguration(path)
 	_, noRepair := os.Stat(filepath.Join(path, storage.RepairName))
@@ -105,8 +106,9 @@ func peekConfiguration(path string) (storage.Identity, *members.Configuration) {
 // recorded returns the recorded address of a member or a removed member, or "".
 func (r *record) recorded(id uint64) string { return cmp.Or(r.current[id], r.former[id]) }
 
-// otherAt returns the member other than self whose recorded address this is, or 0. An address that
-// is recorded for self too, such as one with port 0, counts as its own.
+// otherAt returns the ID of the member whose recorded address is address, or 0 if there is none. It
+// also returns 0 if address is recorded for the node self, even if other members share it, as they
+// may with port 0.
 func (r *record) otherAt(address string, self uint64) uint64 {
 	if address == r.recorded(self) {
 		return 0
@@ -114,8 +116,10 @@ func (r *record) otherAt(address string, self uint64) uint64 {
 	return r.current.find(address)
 }
 
-// rekey returns the list by the true node IDs, as far as the recorded addresses show them. It has
-// the address own for self, and no ID has another member's recorded address.
+// rekey returns the list keyed by the true node IDs, as far as the recorded addresses show them.
+// The keys of list may be mere positions. The node self gets the address own, or its recorded
+// address if own is recorded for another member. No other ID gets an address that is recorded for a
+// different member.
 func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	keyed := memberList{self: own}
 	if r.otherAt(own, self) != 0 {
@@ -136,8 +140,9 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 		}
 	}
 
-	// Such an address is that of a member that has moved, of a proxy, or of a node that is no member.
-	// It keeps its key if that is free. Otherwise it stands for a missing member, or an unused ID.
+	// An address that is not recorded belongs to a member that has moved, to a proxy, or to a node
+	// that is not a member. It keeps its key if that key is free. Otherwise it stands for a member
+	// that is missing from keyed, or gets an unused ID.
 	var displaced []string
 	for _, key := range unknown {
 		if keyed[key] == "" {
@@ -148,7 +153,7 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	}
 	for _, address := range displaced {
 		if id, isMissing := r.firstMissing(keyed); isMissing {
-			// The address may be that of any missing member, so it is only a hint.
+			// The address may belong to any missing member, so prefer this member's recorded address.
 			keyed[id] = cmp.Or(r.current[id], address)
 			continue
 		}
@@ -161,7 +166,7 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	return keyed
 }
 
-// has reports whether an ID is or was a member's.
+// has reports whether id belongs to a current or a removed member, or is vacant.
 func (r *record) has(id uint64) bool {
 	_, isCurrent := r.current[id]
 	_, isFormer := r.former[id]

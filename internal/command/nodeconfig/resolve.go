@@ -1,9 +1,22 @@
 // Package nodeconfig turns the flags of serve, and the Options of package drystone, into the
 // configuration of a node. Resolve does that for both, with one set of rules. Input.identify
-// decides who the node is, and Plan.ownAddress where it is if the list has no entry for it.
+// chooses the node's data directory and ID, and Plan.ownAddress its peer address.
+//
+// The comments use these terms:
+//
+//   - The list is the peer addresses of --cluster or Options.Cluster, and an entry is one address
+//     in it. An entry's key is the ID written before it (ID=HOST:PORT), or else its position,
+//     counted from 1. Keys are node IDs at the cluster's first start. Later the user may sort,
+//     shorten or extend the list, so a position may differ from the ID.
+//   - A recorded address is the peer address that the data directory stores for a member. The type
+//     record holds these addresses.
+//   - A founder is one of the nodes that formed the cluster. All other members have joined it.
+//   - An embedded node runs inside another program, which configures it with Options.
+//   - A wildcard address, such as 0.0.0.0:12379, listens on all interfaces. Other machines cannot
+//     connect to it, so the node needs another address to advertise.
 //
 // Every program that embeds a node links this package, so it must not import the commands, their
-// parser of arguments, or the reader of configuration files.
+// argument parser, or the reader of configuration files.
 package nodeconfig
 
 import (
@@ -18,7 +31,8 @@ import (
 
 // Plan has the checked settings of a node.
 type Plan struct {
-	// Config lacks only the state machine, the logger, the routes and the listeners of its ports.
+	// Config is the server's configuration. The caller still has to add the state machine, the logger,
+	// the routes and the listeners.
 	Config server.Config
 	RESP   RESP
 	// Warnings are for the node's log.
@@ -63,7 +77,7 @@ func (p *Plan) setIdentity() (err error) {
 	}
 	c.Name = in.Name
 	c.Dir = p.me.dir
-	if !in.joinsByName() { // such a node reads its ID from its directory
+	if !in.joinsByName() { // a node that joins by name reads its ID from its directory
 		c.ID = p.me.id
 	}
 	return nil
@@ -110,8 +124,10 @@ func (p *Plan) checkSecurity() error {
 	return in.checkSecurity(peer, listenAddress{in.setting("http"), p.Config.HTTP})
 }
 
-// checkDir refuses a new node's directory that has other files. A program that embeds a node may
-// keep its own files there, unless the directory also has the remains or the nested data of a node.
+// checkDir returns an error if a new node's directory contains files that are not a node's. An
+// embedded node only gets a warning, because its program may keep its own files there. It does get
+// the error if the directory also contains leftover files of a node, or a node's data in a
+// subdirectory.
 func (p *Plan) checkDir() error {
 	in, dir := p.input, p.me.dir
 	err := checkDir(in.setting("dir"), dir)

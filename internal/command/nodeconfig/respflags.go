@@ -11,11 +11,11 @@ import (
 
 // RESP has the flags of serve for the ports of the Redis protocol.
 type RESP struct {
-	Listen, Advertise string // "" if there is no such port
-	Optional          bool   // a busy port is only a warning
+	Listen, Advertise string // --resp and --advertise-resp; "" if not set
+	Optional          bool   // a busy port causes a warning, not an error
 	Wait              time.Duration
 
-	Sentinel, AdvertiseSentinel string // of the port that is only a sentinel
+	Sentinel, AdvertiseSentinel string // --sentinel and --advertise-sentinel
 }
 
 const minRESPWait, maxRESPWait = time.Second, 10 * time.Minute
@@ -34,11 +34,11 @@ func (r *RESP) register(fs *pflag.FlagSet) {
 	fs.StringVar(&r.AdvertiseSentinel, "advertise-sentinel", "", "sentinel address to advertise "+
 		"to clients and nodes (default the listen address)")
 	fs.BoolVar(&r.Optional, "resp-if-free", false, "")
-	_ = fs.MarkHidden("resp-if-free") // only dev uses it, for its nodes
+	_ = fs.MarkHidden("resp-if-free") // only dev sets it, for the nodes that it starts
 	ZeroMeansDefault(fs, "resp", "advertise-resp", "resp-wait", "sentinel", "advertise-sentinel")
 }
 
-// check brings all addresses into the form HOST:PORT.
+// check validates the flags, and normalizes their addresses to HOST:PORT.
 func (r *RESP) check() error {
 	if r.Wait != 0 && (r.Wait < minRESPWait || r.Wait > maxRESPWait) {
 		return failure.Usage("--resp-wait must be from 1s to 10m, or 0 for off; it is %v", r.Wait)

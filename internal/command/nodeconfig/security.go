@@ -17,7 +17,8 @@ func (in *Input) isSecure() bool {
 	return files.SecuresHTTP() && files.SecuresPeers() && in.hasTokens() && !in.tls.allowPlain
 }
 
-// listenAddress is an address that a node listens on, or "", and the flag or option that sets it.
+// listenAddress pairs an address on which a node listens with the name of the flag or option that
+// sets it. address is "" if the node has no such TCP port.
 type listenAddress struct{ setting, address string }
 
 // checkSecurity checks that the TLS flags are complete, and that a port which other machines can
@@ -54,7 +55,9 @@ func (in *Input) checkSecurity(peer, http listenAddress) error {
 	return in.checkExposure(listenAddress{"--sentinel", in.resp.Sentinel}, httpLacks)
 }
 
-// checkExposure refuses an address off loopback if its port lacks some protection.
+// checkExposure returns an error if other machines can reach the address a, and its port is not
+// fully protected. lacks names the missing protection for the message, or is "" if none is missing.
+// With --allow-plain, no port counts as protected.
 func (in *Input) checkExposure(a listenAddress, lacks string) error {
 	if a.address == "" || lacks == "" && !in.tls.allowPlain {
 		return nil
@@ -73,9 +76,10 @@ func (in *Input) checkExposure(a listenAddress, lacks string) error {
 		"provides all that.\nOr use 127.0.0.1, or add --insecure-bind if you trust the network.")
 }
 
-// checkFaults refuses fault injection at a node that anyone on another machine can call.
+// checkFaults returns an error if fault injection is enabled, and other machines can reach the HTTP
+// port without a token.
 func (in *Input) checkFaults(http listenAddress) error {
-	if in.Dev != "" && in.insecureBind { // dev has warned of this, and its page needs the faults
+	if in.Dev != "" && in.insecureBind { // dev has warned the user, and the dashboard needs faults
 		return nil
 	}
 	if !in.enableFaults || http.address == "" || in.hasTokens() && !in.tls.allowPlain ||

@@ -13,8 +13,8 @@ import (
 
 func millis(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// SettingFlags are the flags of the cluster settings: replicated, so that a node's own flag
-// counts only while the cluster has none.
+// SettingFlags lists the flags of the cluster settings. These settings are replicated, so a node's
+// flag takes effect only while the cluster has no settings yet.
 var SettingFlags = []string{"max-value-bytes", "max-sessions", "session-ttl",
 	"max-requests-bytes", "request-retention", "max-data-bytes",
 	"max-script-steps", "max-script-bytes"}
@@ -33,7 +33,7 @@ func (in *Input) Settings() api.Settings {
 	}
 }
 
-// SetSettings makes s the values of the flags.
+// SetSettings sets the flags of the cluster settings to the values in s.
 func (in *Input) SetSettings(s api.Settings) {
 	in.maxValueBytes.byteSize = byteSize(s.MaxValueBytes)
 	in.maxDataBytes.byteSize = byteSize(s.MaxDataBytes)
@@ -49,8 +49,9 @@ type ignoredFlags struct {
 	given    map[string]string // see Input.Given
 	settings api.Settings      // as the flags give them
 
-	// replayTo is the commit index when the node first was up to date, or 0 before that. Until the
-	// node has applied it, its settings may be former ones.
+	// replayTo is the commit index that warn saw when the node had first caught up with a leader, or 0
+	// before that. Until the node has applied that index, its cluster settings may be out of date, so
+	// warn does not compare them.
 	replayTo atomic.Uint64
 }
 

@@ -90,7 +90,8 @@ type hostList []string
 
 var hostName = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
 
-// Set adds hosts. It ignores a scheme and a port, which are no part of a certificate's names.
+// Set adds the hosts in text to the list. It strips a scheme and a port, because the names in a
+// certificate have neither.
 func (l *hostList) Set(text string) error {
 	for _, given := range SplitAddresses(text) {
 		host, _ := bareAddress(given)
