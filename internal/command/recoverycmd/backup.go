@@ -75,13 +75,13 @@ type download struct {
 	path        string
 	progress    *cli.Progress
 	credentials httpclient.Credentials
-	nodes       []string // to try, in order
+	nodes       []string // URLs of the nodes to try, in order
 
 	out      io.Writer       // the destination
-	file     *backup.NewFile // the same, or nil if it is a stream, which cannot start again
-	filePath string          // of file: path, with its symbolic links followed
-	written  int64           // to out
-	writeErr error           // of out
+	file     *backup.NewFile // out if it is a file; nil for a stream, which cannot be rewritten
+	filePath string          // path with its symbolic links followed; set with file
+	written  int64           // bytes written to out
+	writeErr error           // error of the last write to out
 }
 
 func (d *download) run(ctx context.Context) error {
@@ -120,7 +120,9 @@ func (d *download) run(ctx context.Context) error {
 	return nil
 }
 
-// commit puts the backup of a cluster in place, but first keeps any backup of another cluster.
+// commit moves the finished backup file into place. cluster is the ID of the cluster that was
+// backed up. If the file that it replaces may be another cluster's backup, commit first keeps that
+// file under a second name.
 func (d *download) commit(cluster string) error {
 	if former := findFormerFile(d.filePath, cluster); former != nil {
 		name, err := former.keep()
@@ -182,7 +184,8 @@ func (d *download) open() (closeOut func(), err error) {
 	return closeOut, nil
 }
 
-// createFile starts the file, or starts it again. If the path is a symbolic link, the link stays.
+// createFile creates the output file, and discards the partial file of any earlier attempt. If
+// d.path is a symbolic link, the backup will replace the link's target, and the link stays.
 func (d *download) createFile() error {
 	path, err := followLinks(d.path)
 	if err != nil {
@@ -206,7 +209,7 @@ func (d *download) createFile() error {
 // also follows a link to a file that does not exist yet.
 func followLinks(path string) (string, error) {
 	for {
-		// This reports a loop, and a link that the kernel does not allow this user to follow.
+		// Stat detects a loop of links, and a link that the kernel forbids this user to follow.
 		if _, err := os.Stat(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
@@ -248,7 +251,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 				return h, cli.Errorf("interrupted; no backup was saved")
 			case failure != nil && failure.Code == string(api.CodeNoLeader) && isOutOfService(e):
 			case e.Status != 0 || failure == nil || failure.Code == client.CodeUnreachable:
-				failure = e // a node's own error says more than that another is down
+				failure = e // an error from a node is more useful than "unreachable"
 			}
 			if d.isPermanent(e) || d.file == nil && d.written > 0 {
 				return h, d.CallFailure(e)
@@ -259,12 +262,14 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 				}
 			}
 		}
-		// A node whose state has failed may have copied its database, and would do so again.
+		// Do not retry after status 500: a node that failed to write its state may have copied its whole
+		// database for that, and would do so again.
 		if time.Until(deadline) < backupBackoff || failure.Status == http.StatusNotFound ||
 			failure.Status == http.StatusInternalServerError {
 			return backup.Header{}, d.CallFailure(failure)
 		}
-		// No node was quick, so the next round also waits for slow ones.
+		// No node succeeded in this round, so let the next round's status requests wait for slow nodes
+		// too, up to the deadline.
 		d.credentials.Pace = &httpclient.Pace{Limit: time.Until(deadline)}
 		select {
 		case <-time.After(backupBackoff):
@@ -273,7 +278,8 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 	}
 }
 
-// sources yields each address of each node, including the nodes that are added meanwhile.
+// sources yields each node's URL once for each of its network addresses, with the credentials for
+// that address. It includes the nodes that probe appends to d.nodes during the iteration.
 func (d *download) sources(ctx context.Context) iter.Seq2[string, httpclient.Credentials] {
 	return func(yield func(string, httpclient.Credentials) bool) {
 		for i := 0; i < len(d.nodes); i++ {
@@ -289,7 +295,9 @@ func (d *download) sources(ctx context.Context) iter.Seq2[string, httpclient.Cre
 	}
 }
 
-// isOutOfService reports whether an error is about one node only, whose repair needs a majority.
+// isOutOfService reports whether e means that one node is quarantined, bootstrapping or draining.
+// Such a node needs a majority to return to service, so fetch prefers to report that there is no
+// leader.
 func isOutOfService(e *client.Error) bool {
 	return slices.Contains([]string{
 		string(api.CodeQuarantined), string(api.CodeBootstrapping), string(api.CodeDraining),
@@ -347,8 +355,10 @@ func (d *download) fetchFrom(ctx context.Context, node string, c httpclient.Cred
 	return h, e
 }
 
-// probe finds out quickly whether a node hangs or has no leader. The request for a
-// backup would take its whole timeout for that. Any other failure is left to that request.
+// probe requests a node's status, and returns an error if the node hangs or has no leader. The
+// request for a backup would need its whole timeout to detect either. probe leaves all other
+// failures to that request. If the node is a follower with a full disk, probe adds the leader to
+// d.nodes.
 func (d *download) probe(ctx context.Context, node string, c httpclient.Credentials) *client.Error {
 	s, err := httpclient.Status(ctx, node, c)
 	switch {
@@ -373,7 +383,8 @@ func (d *download) probe(ctx context.Context, node string, c httpclient.Credenti
 	return nil
 }
 
-// stallReader runs a timer during each read, but not while the destination is slow.
+// stallReader detects a stalled download. Its timer runs only during a Read, so the time that the
+// caller spends writing to a slow destination does not count.
 type stallReader struct {
 	from  io.Reader
 	timer *time.Timer
@@ -402,7 +413,7 @@ func unreachableError(node string, err error) *client.Error {
 	return e
 }
 
-// readProblem returns the error in a response.
+// readProblem decodes the error in the body of a failed response.
 func readProblem(node string, reply *http.Response) *client.Error {
 	e := &client.Error{}
 	if json.NewDecoder(io.LimitReader(reply.Body, 1<<20)).Decode(e) != nil || e.Code == "" {

@@ -17,11 +17,13 @@ import (
 // cutoff is the value of --before: the first write to leave out.
 type cutoff struct {
 	backup.Before
-	number int // see write.number
+	number int // the N of INDEX.N; see write.number
 }
 
 func (r *restoration) readBefore(c *cobra.Command) (cutoff, error) {
-	if !c.Flags().Changed("before") { // an empty shell variable must not restore the mistake too
+	// Test whether the flag was given, not whether it is empty. Otherwise an unset shell variable
+	// would restore everything, including the mistake that the user wants to undo.
+	if !c.Flags().Changed("before") {
 		return cutoff{}, nil
 	}
 	return parseBefore(r.before)
@@ -33,7 +35,7 @@ func parseBefore(text string) (cutoff, error) {
 	index, indexErr := strconv.ParseUint(head, 10, 64)
 	number, numberErr := strconv.ParseUint(tail, 10, 31)
 	if indexErr == nil && (numberErr == nil || !hasNumber) {
-		return cutoff{backup.Before{Index: max(1, index)}, int(number)}, nil // nothing precedes 0 or 1
+		return cutoff{backup.Before{Index: max(1, index)}, int(number)}, nil // index 0 is treated as 1
 	}
 	t, err := cli.ParseTime("before", text, "INDEX or INDEX.N from `inspect --writes`, or ")
 	if t.Unix() < 0 { // the zero time would mean that --before is absent
@@ -67,8 +69,9 @@ func (r *restoration) selectBefore(source *backup.Source, at cutoff) (*backup.Se
 	return selection, cutErr
 }
 
-// extend adds to a selection the part of the next entry that precedes one of its writes. The later
-// requests are removed with their identities, so a restored cluster executes their retries.
+// extend adds the beginning of e, the entry that follows the selection, to the selection: the
+// writes before the write with the given number. The later requests are removed together with their
+// identities, so the restored cluster executes their retries and does not treat them as duplicates.
 //
 // A cutoff within a Redis pipeline keeps the pipeline's earlier commands. But if the data was at
 // the quota, and those commands together add data, they are left out too.
@@ -89,11 +92,13 @@ func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, numbe
 	return nil
 }
 
-// warnOfSharedTime lists the writes of the entry that a time has selected, if it has several.
+// warnOfSharedTime adds a warning if e, the first entry that `--before TIME` leaves out, has
+// several executed writes. They share one time, so all of them are left out. The warning lists
+// them, so that the user can choose one for --before.
 func (r *restoration) warnOfSharedTime(source *backup.Source, e *backup.Entry) {
 	const maxListed = 1000
 	lister := writeLister{app: r.App, source: source, warnings: &r.warnings}
-	if len(writesOf(r.App, source.Service, e)) < 2 { // saves a replay
+	if len(writesOf(r.App, source.Service, e)) < 2 { // avoids a replay of the log
 		return
 	}
 	writes := lister.executed(e)

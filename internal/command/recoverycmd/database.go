@@ -5,8 +5,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
-// The directory of a program that uses OpenDiskLog may only refer to the state, which is in the
-// program's database. No command can read that, but the node checks it at each start.
+// If a program uses drystone.OpenDiskLog, its state is in its own database, and the data directory
+// may hold only a reference to that state. No command can read the database, but the node checks it
+// at each start.
 
 // The values of "database" in the output of recover --json.
 const (
@@ -23,12 +24,14 @@ const databaseAdvice = "The state is in the program's database, so start that no
 	"database that belongs to the data.\nKeep the old directories and copies of the databases of " +
 	"the other nodes until the new cluster works."
 
-// judgeDatabase returns what is known of the database of a survivor, or "" if it needs none.
+// judgeDatabase returns databaseUnusable if the survivor's node has found its database unusable,
+// and databaseUnchecked if the survivor needs a database that this command cannot check. It returns
+// "" if the survivor needs no database.
 func judgeDatabase(dir string, s recovery.Survivor) string {
 	if s.Database.Kind != "" {
 		return databaseUnusable
 	}
-	if s.Source == nil { // it has just been recovered
+	if s.Source == nil { // dir has just been recovered, so read it again
 		s, _ = recovery.Examine(dir)
 	}
 	if s.Source != nil && backup.NeedsDatabase(s.Source) {

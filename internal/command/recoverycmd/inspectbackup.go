@@ -25,7 +25,8 @@ func isBackup(path string) bool {
 		(!info.IsDir() || backup.IsSubfolder(path) || len(findSubfolders(path)) > 0)
 }
 
-// inspectBackup verifies a source, and prints what it can restore, or else its writes.
+// inspectBackup verifies the source at path, and prints the states that it can restore. If writes
+// is set, it prints the source's writes instead; see printWrites for who.
 func inspectBackup(g *cli.Globals, c *cobra.Command, path string, writes, who bool) error {
 	p := cli.StartProgress(c, "verifying")
 	var source *backup.Source
@@ -85,8 +86,9 @@ func printSource(out io.Writer, s *backup.Source) {
 	fmt.Fprintln(out, "intact")
 }
 
-// printWrites prints a line for each write. With who, the line has the name of the writer's token,
-// which every request carries as its scope. It leaves output errors to Globals.checkOutput.
+// printWrites prints a line for each executed write. If who is set, the line includes the name of
+// the token that made the write, which every request carries in Identity.Scope. printWrites leaves
+// output errors to Globals.checkOutput.
 func printWrites(g *cli.Globals, c *cobra.Command, s *backup.Source, who bool) error {
 	lines := bufio.NewWriter(c.OutOrStdout())
 	defer lines.Flush()
@@ -142,7 +144,7 @@ func (w *write) printJSON(out io.Writer, who bool) error {
 
 // describeWrite returns the operation of a request, and the names that it changes. service is
 // backup.Origin.Service. The operation is "" for a request that changes no user's data, such as a
-// keepalive, or what nodes exchange among themselves.
+// keepalive or a request that is internal to the cluster.
 func describeWrite(a *cli.App, service string, r *api.Request) (operation string, names []string) {
 	if r.Kind == api.SettingsCommand {
 		if change, err := api.DecodeSettings(r.Command); err == nil && !change.IfUnset {
@@ -177,8 +179,9 @@ func formatNames(names []string) string {
 	return cli.Dash(strings.Join(fields, " "))
 }
 
-// formatName quotes a name with Go syntax if it could be mistaken for something else. Spaces within
-// the rest of a line need no quotes.
+// formatName returns a name for a line of output, quoted with Go syntax if it would be ambiguous or
+// unprintable. restOfLine means that the name is the last field of the line, where inner spaces
+// need no quotes.
 func formatName(name string, restOfLine bool) string {
 	if !words.Printable(name) || name == "-" || strings.HasPrefix(name, `"`) ||
 		name != strings.TrimSpace(name) || !restOfLine && strings.Contains(name, " ") {

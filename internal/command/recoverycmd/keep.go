@@ -16,8 +16,9 @@ import (
 	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
-// Nodes that have lost their disks form a new, empty cluster. A nightly backup of that cluster
-// would replace the last copy of the data, so the old file first gets a second name.
+// If all nodes lose their disks, they form a new, empty cluster. A nightly backup of that cluster
+// would overwrite the last copy of the data. So before backup replaces the file of another cluster,
+// it keeps that file under a second name.
 
 // clusterID matches the IDs that may become part of a file name.
 var clusterID = regexp.MustCompile(`^[0-9a-f]{1,64}$`)
@@ -26,11 +27,11 @@ var clusterID = regexp.MustCompile(`^[0-9a-f]{1,64}$`)
 type formerFile struct {
 	path    string // not a symbolic link
 	cluster string // "" if readErr is set
-	readErr error  // why its cluster is unknown
+	readErr error  // why the file's cluster ID could not be read
 }
 
-// findFormerFile returns the file at path, or nil if a backup of cluster may simply replace it: if
-// it is missing, is a backup of the same cluster, or is not a backup.
+// findFormerFile returns the file at path if it must be kept before a backup of cluster replaces
+// it. It returns nil if the file is missing, is a backup of the same cluster, or is not a backup.
 func findFormerFile(path, cluster string) *formerFile {
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,8 +63,9 @@ func (f *formerFile) describe() string {
 	return fmt.Sprintf("the backup of another cluster (%s)", f.cluster)
 }
 
-// keep durably gives the file's content a second name, PATH.CLUSTER, and returns it. If other
-// content has that name, it appends a number. The file itself stays in place.
+// keep durably stores the file's content under a second name, PATH.CLUSTER or PATH.unknown, and
+// returns that name. If a different file already has the name, keep appends a number to it. The
+// original file stays in place.
 func (f *formerFile) keep() (string, error) {
 	first := f.path + "." + f.cluster
 	if f.readErr != nil {
@@ -80,19 +82,21 @@ func (f *formerFile) keep() (string, error) {
 		} else if err != nil {
 			return "", err
 		}
-		if isDuplicate(name, f.path) { // an earlier run has got this far
+		if isDuplicate(name, f.path) { // an earlier run has already kept the file
 			break
 		}
 		name = fmt.Sprintf("%s.%d", first, number)
 	}
-	// This fails only for another user's file, or on a file system without modes. Neither is a
-	// reason to go without a backup, because the content is no more exposed than before.
+	// Chmod fails only for another user's file, or on a file system without modes. Neither is a reason
+	// to go without a backup, because the content is no more exposed than before.
 	_ = os.Chmod(name, 0o600)
 	return name, syncParent(name)
 }
 
-// duplicate creates name as a hard link, which needs neither space nor read permission, or else as
-// a copy. It copies a readable file with another mode than 0600, whose other names keep that mode.
+// duplicate creates name with the file's content. It prefers a hard link, which needs neither disk
+// space nor read permission. But it prefers a copy if the file is readable and its mode is not
+// 0600, because keep sets that mode on name, and a link would change the mode of the file's other
+// names too. Each method is the fallback for the other.
 func (f *formerFile) duplicate(name string) error {
 	info, err := os.Stat(f.path)
 	if err != nil {
@@ -163,7 +167,8 @@ func hashFile(path string) ([]byte, error) {
 	return hash.Sum(nil), err
 }
 
-// syncParent makes the name of a file durable, where its directory can be read and synced.
+// syncParent syncs the directory that contains path, to make the file's name durable. It returns
+// nil if the directory is unreadable, or its file system cannot sync a directory.
 func syncParent(path string) error {
 	dir, err := os.Open(filepath.Dir(path))
 	if err == nil {

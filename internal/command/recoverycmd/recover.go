@@ -117,8 +117,8 @@ func printSurvivor(w io.Writer, s recovery.Survivor) {
 	}
 }
 
-// formatNextStep returns what to do with a directory that recover has only examined. name is the
-// name of that command.
+// formatNextStep returns advice on what to do next with a directory that recover has only examined.
+// name is the name of the recover command.
 func formatNextStep(dir, name string, s recovery.Survivor) string {
 	command := fmt.Sprintf("  %s %s %s --confirm %s", cli.Program(), name, words.ShellPath(dir),
 		s.Origin.Cluster)
@@ -147,7 +147,7 @@ func formatRecovered(dir string, s recovery.Survivor) string {
 		filepath.Join(dir, recovery.ArchiveName))
 }
 
-// restoredAdvice returns how to form a cluster with a restored directory.
+// restoredAdvice returns the instructions for forming a cluster from a restored directory.
 func restoredAdvice(dir string, o storage.Origin) string {
 	return fmt.Sprintf("%s holds the data of %s.\n"+
 		"Start a node on it, and all other nodes with empty directories. Give every node the same "+

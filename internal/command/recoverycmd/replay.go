@@ -16,13 +16,15 @@ import (
 	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
-// replayGCPercent trades time for memory, because a replay often runs beside a node.
+// replayGCPercent is the GC target during a replay. It is low, to save memory at the cost of time,
+// because a replay often runs on the same machine as a node.
 const replayGCPercent = 40
 
 const backupDelay = "A write takes up to 5 s to reach a continuous backup."
 
-// ViewSource builds in memory the state that restore would give for a source and the command's flag
-// --before, and returns its statemachine.Traits.View. It writes no file. The error is a *Failure.
+// ViewSource replays the source at path in memory, up to the --before flag of c, and so builds the
+// state that restore would produce. It returns that state's statemachine.Traits.View, and writes no
+// file. The error is a *cli.Failure.
 func ViewSource(g *cli.Globals, c *cobra.Command, path string) (view any, _ error) {
 	r := &restoration{Globals: g, source: path, before: c.Flag("before").Value.String()}
 	before, err := r.readBefore(c)
@@ -74,7 +76,8 @@ func (r *restoration) replay(
 	if err != nil {
 		return nil, err
 	}
-	// In a pipe to import, a warning about a mistyped index would come after the writes.
+	// An index beyond the source's end is an error here, not a warning. If the output is piped to
+	// import, the user would see a warning about a mistyped index only after the data was written.
 	if before.Index > selection.Last.Index+1 {
 		return nil, cli.Errorf("%s does not reach index %d: it ends at %s", r.source, before.Index,
 			formatPosition(selection.Last)).WithNext("Check the index. %s", backupDelay)

@@ -53,7 +53,7 @@ back to --before, or if that time is in the future.`,
 type restoration struct {
 	*cli.Globals
 	source, dir, before string
-	needsDatabase       bool     // the source only refers to the state
+	needsDatabase       bool     // the state is in the program's database, not in the source
 	pipe                *os.File // the source, if it is a named pipe
 
 	warnings strings.Builder // held back while the progress is shown
@@ -169,14 +169,15 @@ func (r *restoration) close(source *backup.Source) {
 	}
 }
 
-// isWithin reports whether path is dir or lies below it, by their names.
+// isWithin reports whether path is dir or lies below it. It compares absolute paths, and does not
+// follow symbolic links.
 func isWithin(path, dir string) bool {
 	path, pathErr := filepath.Abs(path)
 	dir, dirErr := filepath.Abs(dir)
 	return pathErr == nil && dirErr == nil && strings.HasPrefix(path+"/", dir+"/")
 }
 
-// targetError is an error of --dir, as opposed to one of the source.
+// targetError wraps an error that concerns the target directory (--dir), and not the source.
 type targetError struct{ error }
 
 func (r *restoration) explain(source *backup.Source, err error) *cli.Failure {

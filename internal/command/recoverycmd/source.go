@@ -12,10 +12,10 @@ import (
 	"github.com/drystone-store/drystone/internal/node/backup"
 )
 
-// This file has what restore and inspect share: opening a source, and describing it.
+// This file has the code that restore and inspect share to open a source and to describe it.
 
-// openSource verifies a backup file, a subfolder or a data directory. Its errors are for
-// datadir.SourceError.
+// openSource opens and verifies a backup file, a subfolder or a data directory. The caller passes
+// any error to datadir.SourceError.
 func openSource(path string, p *cli.Progress) (*backup.Source, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() && !backup.IsSubfolder(path) {
 		if found := findSubfolders(path); len(found) > 0 {
@@ -31,8 +31,8 @@ func openSource(path string, p *cli.Progress) (*backup.Source, error) {
 	return backup.Open(path, p.Add)
 }
 
-// findSubfolders returns a line for each subfolder of a continuous backup in a folder, unless that
-// is a data directory.
+// findSubfolders returns a line of text for each continuous backup in folder, with its path and the
+// period that it covers. It returns nil if folder is a data directory.
 func findSubfolders(folder string) (lines []string) {
 	if nodeconfig.IsDataDir(folder) {
 		return nil

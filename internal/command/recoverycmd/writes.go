@@ -20,7 +20,7 @@ type write struct {
 	// number counts the earlier writes in the entry. It includes those that were not executed, so
 	// it depends on the entry alone, and is the same in every source.
 	number        int
-	request, step int // its place in the entry, and in its pipeline
+	request, step int // positions of the request in the entry, and of the step in the request
 	pipelined     bool
 
 	who, operation string
@@ -58,18 +58,22 @@ func writesOf(a *cli.App, service string, e *backup.Entry) (writes []write) {
 	return writes
 }
 
-// writeLister finds the writes that were executed. An undo before an attempt that was not would
-// lose the writes between that and its retry.
+// writeLister finds the writes that were executed. An attempt that was not executed must not be
+// listed: if the user gave it to --before, the restore would needlessly lose the writes between
+// that attempt and its retry.
 //
-// No source records where a pipeline stopped, and a data directory does not record refusals. So
-// from the first entry for which that matters, the lister replays the store's log.
+// No source records at which step a pipeline stopped, and a data directory does not record which
+// requests were refused. To find out, the lister replays the store's log, from the first entry that
+// needs it (see needsReplay).
 type writeLister struct {
 	app      *cli.App
 	source   *backup.Source
 	warnings io.Writer
 
-	state   *statemachine.State // nil until it is needed
-	results map[int]api.Result  // of the executed requests in the last replayed entry
+	state *statemachine.State // nil until it is needed
+	// results holds the results of the executed requests of the last replayed entry, by their position
+	// in that entry.
+	results map[int]api.Result
 	failed  bool
 }
 
@@ -77,14 +81,15 @@ type writeLister struct {
 func (l *writeLister) executed(e *backup.Entry) []write {
 	writes := writesOf(l.app, l.source.Service, e)
 	if !l.failed && (l.state != nil || slices.ContainsFunc(writes, l.needsReplay)) {
-		// The list must go on: it is how an operator finds an entry that cannot be applied.
+		// Keep listing if the replay fails: an operator uses the list to find an entry that cannot be
+		// applied.
 		if err := l.replay(e); err != nil {
 			l.state, l.failed = nil, true
 			fmt.Fprintf(l.warnings, "warning: from index %d on, writes that were not executed may be "+
 				"listed too, because the log cannot be replayed: %v\n", e.Index, err)
 		}
 	}
-	steps := map[int]int{} // executed, by request
+	steps := map[int]int{} // number of executed steps, by request
 	writes = slices.DeleteFunc(writes, func(w write) bool {
 		if l.state == nil {
 			return e.IsSkipped(w.request)
@@ -95,7 +100,8 @@ func (l *writeLister) executed(e *backup.Entry) []write {
 		return w.step >= steps[w.request]
 	})
 	if len(writes) > 0 {
-		writes[0].number = 0 // the writes before it had no effect
+		// The earlier writes of the entry had no effect, so list this write as plain INDEX.
+		writes[0].number = 0
 	}
 	return writes
 }
@@ -119,7 +125,8 @@ func (l *writeLister) executedSteps(w write) int {
 	}
 }
 
-// replay applies an entry, and sets l.results. At first and after a gap it loads the state.
+// replay applies an entry to l.state, and sets l.results. On the first call, and after a gap in the
+// indexes, it first rebuilds l.state from the source up to that entry.
 func (l *writeLister) replay(e *backup.Entry) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
