@@ -22,7 +22,8 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// ArgsParser returns the flags of a command line that runs a node, and nil for any other.
+// ArgsParser parses a command line, and returns its flags if the command runs a node. It returns
+// nil for any other command.
 type ArgsParser func(args []string) *pflag.FlagSet
 
 // AddHealthCheck adds --node to the status command. The check finds the local node by reading the
@@ -81,8 +82,8 @@ func adviseUnready(g *cli.Globals, r readiness) string {
 	return "See the node's log, or run `drystone status` for the whole cluster."
 }
 
-// probeNode chooses the node, and asks it. The node of a container wins over endpoints from the
-// environment, which are there for other commands.
+// probeNode chooses the node to check, and requests its readiness. In a container, it prefers the
+// node that runs there to endpoints from the environment, which are meant for other commands.
 func probeNode(
 	ctx context.Context, g *cli.Globals, parse ArgsParser, hasEndpointsFlag bool,
 ) (readiness, error) {
@@ -111,7 +112,8 @@ func probeNode(
 	return askReadiness(ctx, g.Endpoints[0], credentials), nil
 }
 
-// probeLocalNode asks the node that serve runs with these flags in this environment.
+// probeLocalNode requests the readiness of the node on this machine. It derives the node's address
+// and TLS files as serve would, from flags, the environment and the configuration file.
 func probeLocalNode(ctx context.Context, g *cli.Globals, flags *pflag.FlagSet) (readiness, error) {
 	from, _, err := fillFlags(g.App, flags, os.Environ())
 	if err != nil {
@@ -145,7 +147,8 @@ func probeLocalNode(ctx context.Context, g *cli.Globals, flags *pflag.FlagSet) (
 	return askReadiness(ctx, "https://"+address, direct), nil
 }
 
-// dialAddress returns the host:port at which this machine reaches one of its listen addresses.
+// dialAddress returns the host:port to dial to reach a listen address of this machine. It replaces
+// a wildcard host, such as 0.0.0.0, with 127.0.0.1.
 func dialAddress(listen string) (string, error) {
 	url, err := nodeconfig.NodeURL(listen)
 	if err != nil {

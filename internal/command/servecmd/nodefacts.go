@@ -18,12 +18,13 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// servePlan has the facts about a node that advice after a failure needs.
+// servePlan holds the settings of a node that serve needs to write advice after the node has
+// failed.
 type servePlan struct {
 	app           *cli.App
 	id            uint64
-	members       map[uint64]string // without this node only if it joins
-	join          []string          // peer addresses of nodes to ask
+	members       map[uint64]string // peer addresses by ID; only a joining node may be absent
+	join          []string          // peer addresses through which the node joins
 	dir           string
 	peerListen    string
 	advertiseHTTP string
@@ -78,8 +79,8 @@ func (t *nodeTLS) scheme() string {
 	return "http"
 }
 
-// caFlag returns a flag with the CA file for a suggested command, or "" if a client needs none or
-// the node does not know it.
+// caFlag returns " FLAG CAFILE", to append to a command that a message suggests. It returns "" if a
+// client needs no CA file, or if the CA is unknown because the certificate comes from --tls-cert.
 func (p *servePlan) caFlag(flag string) string {
 	if p == nil || p.tls.scheme() != "https" || p.tls.files.HTTP.Cert != "" {
 		return ""
@@ -97,8 +98,9 @@ func (p *servePlan) showCommand(address string) string {
 		"?consistency=stale'"
 }
 
-// nodeCredentials returns the TLS settings with which a node that has stopped calls the peer ports
-// and the HTTP ports of the others. They are empty if it has no usable peer certificate.
+// nodeCredentials returns the TLS settings with which serve calls the peer ports and the HTTP ports
+// of nodes while its own node, whose ID is id, is not running. They are empty if that node has no
+// usable peer certificate.
 func (t *nodeTLS) nodeCredentials(id uint64) (*transport.Security, httpclient.Credentials) {
 	if t != nil && t.files.SecuresPeers() {
 		if k, err := certs.Open(certs.Config{Files: t.files, Node: id}); err == nil {

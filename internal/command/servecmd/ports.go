@@ -26,7 +26,7 @@ func (s *running) listen(ctx context.Context, c *server.Config) (err error) {
 	r := &s.plan.RESP
 	c.NewRESP = s.app.RESP
 	c.RESPWait = r.Wait
-	c.Hosts = append(c.Hosts, r.Listen) // it may have a name
+	c.Hosts = append(c.Hosts, r.Listen) // the address may contain a host name
 	c.Node.AdvertiseRESP = s.plan.Advertised(r.Advertise, c.RESP.Addr().String())
 	if r.Sentinel == "" {
 		return nil
@@ -79,8 +79,9 @@ func (s *running) listenForRESP(ctx context.Context) (net.Listener, error) {
 	return l, nil
 }
 
-// hintAtLoopback logs how to open the HTTP port of a node in a container, if that is on loopback.
-// The engine accepts connections at a published port and then resets them, which explains nothing.
+// hintAtLoopback logs a warning if a node in a container listens for HTTP on loopback only, with
+// advice on how to open the port. Without the warning the user has no clue: the container engine
+// accepts connections at a published port, and then resets them.
 func (s *running) hintAtLoopback(http net.Addr) {
 	tcp, ok := http.(*net.TCPAddr)
 	if !ok || !tcp.IP.IsLoopback() || !s.app.InContainer() || s.dev != "" {

@@ -13,8 +13,9 @@ import (
 // progress then, and the directory is consistent at any moment.
 const loadStopTimeout = time.Second
 
-// awaitStop goes on serving until a majority is available without this node, for --stop-wait at
-// most. It returns a second signal that arrives meanwhile, or nil.
+// awaitStop lets the node keep serving until a majority of the voters is available without it, for
+// at most --stop-wait. If a second signal arrives meanwhile, awaitStop returns that signal at once.
+// Otherwise it returns nil.
 func (s *running) awaitStop(signals <-chan os.Signal, signalledAt time.Time) os.Signal {
 	ctx, cancel := context.WithTimeout(context.Background(), s.stopWait)
 	defer cancel()
@@ -35,8 +36,8 @@ func stoppedImmediately(second os.Signal) error {
 	return cli.Errorf("stopped immediately by a second signal (%s); the log on disk is intact", second)
 }
 
-// stop ends the node gracefully, and logs why. Another signal ends it at once, and so does a limit,
-// because a disk may hang.
+// stop shuts the node down gracefully, and logs the attributes in why as the reason. It stops
+// waiting for the shutdown at a second signal, and also after a timeout, because a disk may hang.
 func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...any) error {
 	what, limit := "rejecting new requests, and finishing those in progress",
 		cli.StopTimeout+server.Grace
@@ -59,14 +60,15 @@ func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...a
 	if sig := another(signals, signalledAt, earlier(stopped, limit)); sig != nil {
 		return stoppedImmediately(sig)
 	}
-	if err := s.Err(); err != nil { // it had failed as the signal came
+	if err := s.Err(); err != nil { // the node had failed when the signal arrived
 		return exitError(s.advice, err)
 	}
 	s.log.Info("stopped")
 	return nil
 }
 
-// earlier is closed with done, or after a limit.
+// earlier returns a channel that is closed when done is closed or limit has passed, whichever comes
+// first.
 func earlier(done <-chan struct{}, limit time.Duration) chan struct{} {
 	either := make(chan struct{})
 	go func() {
@@ -79,8 +81,9 @@ func earlier(done <-chan struct{}, limit time.Duration) chan struct{} {
 	return either
 }
 
-// another waits for a second signal, and ignores one that belongs to the first. nil: the node has
-// stopped before.
+// another waits for a second signal and returns it, or returns nil once stopped is closed. first is
+// the time of the first signal. A signal within cli.SignalDebounce of that time is ignored as a
+// duplicate.
 func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{}) os.Signal {
 	for {
 		select {

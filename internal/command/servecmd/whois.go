@@ -13,8 +13,9 @@ import (
 // askTimeout is how long an unreachable peer may delay the start of a new node.
 const askTimeout = time.Second
 
-// askMembers returns the advertised addresses of the running members that the plan wants asked, by
-// ID. It returns none at the first start of a cluster, or if the nodes are of several clusters.
+// askMembers queries the nodes at plan.PeersToAsk, and returns the advertised peer addresses of the
+// members that respond, by ID. It returns nil at the first start of a cluster, when no node is a
+// member yet, and also if the nodes belong to several clusters.
 func askMembers(ctx context.Context, plan *nodeconfig.Plan) map[uint64]string {
 	addresses := plan.PeersToAsk()
 	if len(addresses) == 0 {
@@ -38,7 +39,8 @@ func askMembers(ctx context.Context, plan *nodeconfig.Plan) map[uint64]string {
 	return answers
 }
 
-// askWhoIs returns the hellos of the nodes that respond at the given peer addresses.
+// askWhoIs queries the given peer addresses concurrently, and returns the Hello message of each
+// node that responds.
 func askWhoIs(ctx context.Context, s *transport.Security, addresses []string) []wire.Hello {
 	var hellos []wire.Hello
 	var wg sync.WaitGroup
