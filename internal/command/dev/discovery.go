@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
-// notRunningError returns the error for a directory without a supervisor. It only names the
-// clusters that run elsewhere, because a kill must not reach a cluster that the user did not mean.
+// notRunningError returns the error for a directory whose supervisor cannot be reached. The error
+// lists the clusters that run in other directories. The command does not fall back on any of them,
+// because a kill must not reach a cluster that the user did not mean.
 func (p Program) notRunningError(dir string) error {
 	if pid := p.findSupervisorWithoutSocket(dir); pid != 0 {
 		return failure.New("a dev cluster is running in %s, but its control socket is gone: the "+

@@ -192,7 +192,8 @@ func (p Program) Endpoints() (urls []string) {
 	return urls
 }
 
-// respAddress returns the address after a node's HTTP port, or "" if the cluster uses that port.
+// respAddress returns the address on which a node serves the Redis protocol: the port after its
+// HTTP port. It returns "" if a node already uses that port for peers or HTTP.
 func (l *Layout) respAddress(n NodeSpec) string {
 	http, err := netip.ParseAddrPort(n.HTTP)
 	address := loopback(int(http.Port()) + 1)

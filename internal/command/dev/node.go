@@ -313,5 +313,6 @@ func (n *node) ready(ctx context.Context) bool {
 	return reply.StatusCode == http.StatusOK
 }
 
-// anonymous has no token and no TLS, like the nodes of a dev cluster.
+// anonymous is the empty credentials, without a token or TLS. By default, the nodes of a dev
+// cluster require neither.
 var anonymous httpclient.Credentials

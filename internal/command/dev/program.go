@@ -19,7 +19,7 @@ type Program struct {
 	Name        string        // name of the command, such as "drystone"
 	BasePort    int           // default peer port of node 1
 	StopTimeout time.Duration // how long a node may take to stop gracefully
-	RESP        bool          // its nodes can serve the Redis protocol
+	RESP        bool          // whether the nodes can serve the Redis protocol
 
 	// ContainerDir is a directory in the volume of the container that runs the program, or "".
 	ContainerDir string
@@ -29,8 +29,9 @@ type Program struct {
 	Examples [][2]string
 }
 
-// DefaultDir returns the directory of the cluster if --dir is not given. In a container that is
-// ContainerDir, unless the user has mounted the usual directory.
+// DefaultDir returns the directory of the cluster if --dir is not given. That is NAME-data, such as
+// drystone-data. In a container it is ContainerDir, unless NAME-data exists because the user has
+// mounted it.
 func (p Program) DefaultDir() string {
 	usual := p.Name + "-data"
 	if _, err := os.Stat(usual); err != nil && p.ContainerDir != "" {

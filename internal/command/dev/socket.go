@@ -14,17 +14,19 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// The control socket is dev.sock in the cluster's directory, where the commands of release 0.8 look
-// for it. But a shared folder or a Windows drive under WSL cannot hold a socket, and without /proc
-// a socket's path must be short. The socket is then in a private temporary folder. The cluster's
-// directory records that folder's path, and the folder has a link back to the directory.
+// The control socket is normally dev.sock in the cluster's directory, where the commands of release
+// 0.8 look for it. That is not always possible: a shared folder or a Windows drive under WSL cannot
+// hold a socket, and without /proc a socket's path must be short. In those cases the socket is in a
+// private temporary folder. The cluster's directory records that folder's path, and the folder has
+// a symbolic link back to the directory.
 const (
 	socketFile       = "dev.sock"
 	socketRecordFile = "dev.sock.path"
 	clusterLink      = "cluster"
 )
 
-// maxSocketPath is the kernel's limit in bytes: 107 on Linux, and 103 on macOS.
+// maxSocketPath is the kernel's limit on the length of a socket's path: 107 bytes on Linux, and 103
+// on macOS.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
 // locateSocket returns a path at which to dial the control socket of the cluster in dir. The path
@@ -54,9 +56,9 @@ func socketPath(folder string) (path string, release func(), err error) {
 	return fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), socketFile), func() { f.Close() }, nil
 }
 
-// recordedFolder returns the temporary folder that dir records, if it belongs to this cluster. The
-// record may have been copied with the directory, or another user may have taken the folder's name
-// since a reboot.
+// recordedFolder returns the temporary folder whose path is stored in dir, and reports whether the
+// folder belongs to this user and this cluster. It may not: dir may be a copy of another cluster's
+// directory, or another user may have taken the folder's name since a reboot.
 func recordedFolder(dir string) (folder string, ok bool) {
 	record, err := os.ReadFile(filepath.Join(dir, socketRecordFile))
 	if err != nil {
@@ -80,7 +82,7 @@ func listenControl(dir string) (net.Listener, error) {
 		return &controlListener{Listener: l, dir: dir}, nil
 	}
 	var err error
-	for _, parent := range []string{os.TempDir(), "/tmp"} { // TMPDIR may be on the same drive
+	for _, parent := range []string{os.TempDir(), "/tmp"} { // TMPDIR may be as unsuitable as dir
 		if l, err = listenBelow(parent, dir); err == nil {
 			break
 		}
@@ -106,7 +108,7 @@ func listenIn(folder string) (net.Listener, error) {
 	defer release()
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err == nil {
-		l.SetUnlinkOnClose(false) // a path through /proc is no longer valid then
+		l.SetUnlinkOnClose(false) // a path through /proc is no longer valid at Close
 		if err = httpclient.ProbeUnix(path); err == nil {
 			return l, nil
 		}
@@ -142,8 +144,8 @@ func listenBelow(parent, dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// removeSocket removes the control socket of the cluster in dir, wherever it is. What it fails to
-// remove does no harm: nobody listens there.
+// removeSocket removes the control socket of the cluster in dir, wherever it is. It ignores errors:
+// a leftover socket does no harm, because no process listens on it.
 func removeSocket(dir string) {
 	if folder, ok := recordedFolder(dir); ok {
 		removeFolder(folder)
@@ -167,8 +169,9 @@ type controlListener struct {
 	closeOnce sync.Once
 }
 
-// Close is called by the supervisor, and again by the HTTP server. That second call can come after
-// the directory's lock is released, and must not remove the socket of the next supervisor.
+// Close closes the listener, and removes the socket on the first call only. The supervisor calls
+// Close, and the HTTP server calls it again. That second call can come after the directory's lock
+// is released, and must not remove the socket of the next supervisor.
 func (l *controlListener) Close() error {
 	l.closeOnce.Do(func() { removeSocket(l.dir) })
 	return l.Listener.Close()

@@ -180,8 +180,8 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 	return nil
 }
 
-// findRESPPorts gives each node the port after its HTTP port for the Redis protocol, unless that is
-// in use, or the nodes' flags have --resp.
+// findRESPPorts fills s.resp: each node serves the Redis protocol on the port after its HTTP port,
+// unless that port is in use. It assigns no ports if nodeFlags already contains --resp.
 func (s *supervisor) findRESPPorts(nodeFlags []string) {
 	s.resp = map[uint64]string{}
 	if !s.program.RESP || slices.ContainsFunc(nodeFlags, func(flag string) bool {
@@ -205,7 +205,8 @@ func (s *supervisor) findRESPPorts(nodeFlags []string) {
 	}
 }
 
-// listenAddress returns the address at which a node listens for the clients of a loopback address.
+// listenAddress returns the address on which a node listens for clients, given its loopback
+// address. With --insecure-bind that is the same port on all interfaces.
 func (s *supervisor) listenAddress(address string) string {
 	if !s.insecureBind {
 		return address
