@@ -1,6 +1,7 @@
-// Package datadir has what the commands restore, recover and inspect share with the functions
-// Restore and Recover of package drystone: their refusals, as messages with advice. Like package
-// nodeconfig, it must not import the commands.
+// Package datadir finds a node's data directory, and converts the errors of restoring or recovering
+// it into messages with advice. The commands restore, recover and inspect share it with the
+// functions Restore and Recover of package drystone. Like package nodeconfig, it must not import
+// the commands.
 package datadir
 
 import (
@@ -18,7 +19,8 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/wal"
 )
 
-// Find finds the data of a node: the directory itself, or the one that dev keeps it in.
+// Find returns the directory that holds a node's data: path itself, or its subdirectory "data",
+// where `dev` keeps the data of a node. It returns an error if neither holds any.
 func Find(path string) (string, error) {
 	info, err := os.Stat(path)
 	switch {
@@ -43,7 +45,7 @@ func Find(path string) (string, error) {
 		WithNext("%s", nodeconfig.NestedDataHint(path))
 }
 
-// FileOf is the file that an error is about, or the directory where it was met.
+// FileOf returns the path of the file that err is about, or dir if err names no file.
 func FileOf(err error, dir string) string {
 	var path *fs.PathError
 	if errors.As(err, &path) && path.Path != "" {

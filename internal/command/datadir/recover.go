@@ -12,13 +12,14 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
-// Recover is recovery.Recover for a cluster ID as a user has typed or pasted it.
+// Recover calls recovery.Recover, after it has normalized the cluster ID that a user typed or
+// pasted.
 func Recover(dir, cluster string) (recovery.Survivor, error) {
 	return recovery.Recover(dir, words.Keyword(cluster))
 }
 
-// RecoverError converts an error of recover into a message with advice. setting is the flag or
-// parameter that has given the cluster ID confirm.
+// RecoverError converts an error of Recover into a message with advice. confirm is the cluster ID
+// that the user gave, and setting names the flag or parameter that carried it.
 func RecoverError(dir, setting, confirm string, s recovery.Survivor, err error) error {
 	var (
 		locked     *disk.LockedError
@@ -66,7 +67,8 @@ func RecoverError(dir, setting, confirm string, s recovery.Survivor, err error) 
 		"command again. No data was lost.")
 }
 
-// UnusableDatabaseAdvice returns what to do with a directory whose node has refused its database.
+// UnusableDatabaseAdvice returns advice for the user about a directory whose node has found its
+// database unusable.
 func UnusableDatabaseAdvice(dir string) string {
 	return fmt.Sprintf("Recover another node, or restore a backup. If you have the right database\n"+
 		"for this node, start the node once with it, or delete %s.",

@@ -18,8 +18,8 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
-// RestoreStream writes a restored directory from a full backup that can be read once. The error is
-// a *failure.Error.
+// RestoreStream restores a full backup into dir. It reads the backup from a stream, in a single
+// pass. Any error is a *failure.Error.
 func RestoreStream(dir string, from io.Reader) error {
 	const name = "the backup"
 	refuse := func(f *failure.Error, cause error) error {
@@ -50,7 +50,8 @@ func RestoreStream(dir string, from io.Reader) error {
 	return refuse(TargetError(dir, err), err)
 }
 
-// watchedReader stores the error of a reader, to tell it from an error of the target directory.
+// watchedReader wraps a reader and stores its error, so that RestoreStream can distinguish a
+// failure to read the backup from a failure to write the target directory.
 type watchedReader struct {
 	from io.Reader
 	err  error
@@ -76,7 +77,8 @@ func TargetError(dir string, err error) *failure.Error {
 	return failure.File(dir, "cannot restore into "+dir, err)
 }
 
-// SourceError explains why a source cannot be read. Damage gets failure.StatusCorrupt.
+// SourceError explains why the source of a restore, a backup or a data directory at path, cannot be
+// read. If the source is damaged, the error has the exit status failure.StatusCorrupt.
 func SourceError(path string, err error) *failure.Error {
 	var (
 		f          *failure.Error
