@@ -10,8 +10,9 @@ import (
 	"syscall"
 )
 
-// IsJournal reports whether w is the stream that systemd has connected to the journal. The variable
-// alone does not show that, because a child with a redirected output inherits it.
+// IsJournal reports whether w is the stream that systemd has connected to the journal. It compares
+// the device and inode of w with JOURNAL_STREAM. That the variable is set is not enough, because a
+// child process whose output is redirected inherits it too.
 func IsJournal(w io.Writer) bool {
 	stream := os.Getenv("JOURNAL_STREAM")
 	file, ok := w.(*os.File)
@@ -26,7 +27,8 @@ func IsJournal(w io.Writer) bool {
 	return ok && stream == fmt.Sprintf("%d:%d", stat.Dev, stat.Ino)
 }
 
-// priorities has the prefix that gives a line its syslog priority, for each level from the highest.
+// priorities maps each log level, from the highest to the lowest, to the prefix that gives a line
+// its syslog priority.
 var priorities = [...]struct {
 	level  slog.Level
 	prefix string
@@ -47,8 +49,9 @@ func priorityIndex(level slog.Level) int {
 	return len(priorities) - 1
 }
 
-// WithPriority returns a writer that begins each line with the priority of level, which the journal
-// removes from the text. Each write must consist of whole lines, and remains one write.
+// WithPriority returns a writer that prefixes each line with the syslog priority of level. The
+// journal removes the prefix from the text. Each write must consist of whole lines, and reaches w
+// as a single write.
 func WithPriority(w io.Writer, level slog.Level) io.Writer {
 	return prefixWriter{to: w, prefix: priorities[priorityIndex(level)].prefix}
 }
@@ -78,8 +81,9 @@ func (w prefixWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// NewHandler returns a handler that formats records like those of newHandler, and writes each to w
-// with its priority. w must be safe for concurrent use.
+// NewHandler returns a handler that writes each record to w with its syslog priority. newHandler
+// creates the handlers that format the records, one for each priority. w must be safe for
+// concurrent use.
 func NewHandler(w io.Writer, newHandler func(io.Writer) slog.Handler) slog.Handler {
 	var h handler
 	for i, p := range priorities {

@@ -16,7 +16,8 @@ const (
 	// extendInterval is the time between extensions of the start timeout.
 	extendInterval = 5 * time.Second
 
-	// extension is how long systemd then waits for the next message. It equals the default timeout.
+	// extension is how long systemd waits for the next message after each extension. It equals
+	// systemd's default start timeout.
 	extension = 90 * time.Second
 )
 
@@ -31,9 +32,9 @@ func ReportStart(ctx context.Context, started <-chan struct{}) error {
 	return reportStart(ctx, started, func(message string) error { return notify(path, message) })
 }
 
-// TakeReadiness returns the function that reports that the service is ready, or nil outside
-// systemd. It removes NOTIFY_SOCKET from the environment, so that no child takes itself for the
-// service.
+// TakeReadiness returns a function that notifies systemd that the service is ready, or nil outside
+// systemd. It removes NOTIFY_SOCKET from the environment, so that no child process sends
+// notifications as if it were the service.
 func TakeReadiness() func() error {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {
