@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/process"
 )
 
-// Node is the place of one node, whose process may end and be started again.
+// Node holds the addresses and files of one node, whose process may end and be started again.
 type Node struct {
 	ID               uint64
 	Dir              string           // the data directory
@@ -44,9 +44,9 @@ func (n *Node) ServeArgs(flags ...string) []string {
 		flags...)
 }
 
-// Start starts a command as the node's process, and appends its output to the node's log. Unless
-// the command has an environment, it gets this process's without the variables that set a server's
-// flags. When the process has ended, ended is called, unless it is nil.
+// Start starts c as the node's process, and appends its output to the node's log. If c.Env is nil,
+// the process inherits this process's environment, except for the variables that set a server's
+// flags. Start calls ended, unless it is nil, when the process has ended.
 func (n *Node) Start(c *exec.Cmd, ended func(error)) error {
 	log, err := os.OpenFile(n.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
