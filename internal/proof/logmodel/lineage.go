@@ -24,7 +24,7 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 			l.end(id)
 		}
 		l.keepOnlyOriginals()
-		// Any order will do: the values are constants.
+		// Any order will do: only constants are stored.
 		for of := range l.nodes {
 			l.nodes.Set(l.Index, of, node{gone: true})
 			l.boots.Set(l.Index, of.node, 0)
@@ -38,7 +38,8 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 	return l.finish(batches)
 }
 
-// keepOnlyOriginals keeps the old cluster's results that a retry may ask for, and no others.
+// keepOnlyOriginals keeps the results of the old cluster's originals (see retries.go), which a
+// retry may still ask for, and drops all other kept results.
 func (l *Log) keepOnlyOriginals() {
 	stays := func(id api.RequestID, x *row) bool {
 		return x.request != nil && api.IsOldBoot(id.Boot, l.Lineage)

@@ -6,13 +6,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// owner is a request whose scope differs from that of the request before it in its stream.
+// owner records a change of scope within a stream, which is one boot of a node. The requests from
+// serial on belong to scope, up to the next change.
 type owner struct {
 	serial, batch uint64
 	scope         string
 }
 
-// rememberedOwners is how many changes of scope a stream remembers at least.
+// rememberedOwners is the minimum number of recent changes of scope that a stream retains.
 const rememberedOwners = 1024
 
 func unscoped(id api.RequestID) api.RequestID {
@@ -42,7 +43,8 @@ func (n *node) noteOwner(o owner) {
 	}
 }
 
-// forgetOwners drops the oldest owners, but only of acknowledged batches.
+// forgetOwners drops the oldest changes of scope beyond rememberedOwners, but only as far as their
+// batches are acknowledged. ack is the number of the last acknowledged batch.
 func (n *node) forgetOwners(ack uint64) {
 	n.ackedBatch = max(n.ackedBatch, ack)
 	for len(n.owners) > rememberedOwners && n.owners[1].batch <= n.ackedBatch {
@@ -50,7 +52,8 @@ func (n *node) forgetOwners(ack uint64) {
 	}
 }
 
-// owner returns the scope of a node-assigned ID, and whether replicas know it at some moment.
+// owner returns the scope that owns a node-assigned ID, and whether replicas have that scope on
+// record at the moment m.
 func (l *Log) owner(m *Moment, id api.RequestID) (scope string, known bool) {
 	if l.Known(id, m.Index) != nil {
 		return l.came[unscoped(id)].scope, true
@@ -69,7 +72,8 @@ func (l *Log) isForeign(m *Moment, id api.RequestID) bool {
 	return known && owner != id.Scope
 }
 
-// HasUnscopedFence reports whether a node-assigned ID was fenced in all scopes after an entry.
+// HasUnscopedFence reports whether a node-assigned ID had a fence that holds in all scopes once the
+// entry at index was applied.
 func (l *Log) HasUnscopedFence(id api.RequestID, index uint64) bool {
 	return l.fenceOf(l.moment(index), unscoped(id)) != nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Past is a map that knows what each key had after every entry of the log.
+// Past is a versioned map: it can return the value that a key had after any entry of the log.
 type Past[K comparable, V any] map[K][]change[V]
 
 // change is a new value of a key.
@@ -14,7 +14,8 @@ type change[V any] struct {
 	value V
 }
 
-// Set gives a key a value with an entry. Of several in one entry the last one counts.
+// Set records that the entry at index gives key a value. If an entry sets a key several times, the
+// last value counts.
 func (p Past[K, V]) Set(index uint64, key K, value V) {
 	all := p[key]
 	if n := len(all); n > 0 && all[n-1].index == index {
@@ -24,7 +25,7 @@ func (p Past[K, V]) Set(index uint64, key K, value V) {
 	p[key] = append(all, change[V]{index, value})
 }
 
-// At returns what a key had after an entry: the zero value, if nothing.
+// At returns the value that key had after the entry at index, or the zero value if it had none.
 func (p Past[K, V]) At(index uint64, key K) (value V) {
 	for _, c := range slices.Backward(p[key]) {
 		if c.index <= index {

@@ -2,16 +2,18 @@ package logmodel
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// From cluster version api.RetryByIDSince on, the node-assigned ID of a request without a key or
-// session, the original, is also the key of its retries.
+// An original is a request without an idempotency key or a session. From cluster version
+// api.RetryByIDSince on, its node-assigned ID also serves as the idempotency key of its retries.
 
-// mark says that kept results of a stream, up to a serial, were dropped before their time.
+// mark records that kept results of a stream, up to a serial, were evicted before their retention
+// had ended.
 type mark struct {
 	serial   uint64
-	storedAt uint64 // of the newest of them
+	storedAt uint64 // the log time at which the newest evicted result was stored
 }
 
-// names returns the node-assigned ID and the key that id stands for; either may be zero.
+// names returns the two forms of id: the node-assigned ID, and the idempotency key. Either may be
+// zero.
 func (m *Moment) names(id api.RequestID) (atNode, key api.RequestID) {
 	retries := m.Version >= api.RetryByIDSince
 	switch spelled := api.ParseRequestID(id.Scope, id.Key); {
@@ -32,7 +34,8 @@ func (l *Log) isOriginal(r *api.Request) bool {
 		r.Serial != 0
 }
 
-// stored returns the result of a node-assigned ID that replicas still have, or nil.
+// stored returns the result of the request with a node-assigned ID if replicas still have that
+// result, and otherwise nil.
 func (l *Log) stored(m *Moment, id api.RequestID) *row {
 	if l.isForeign(m, id) {
 		return nil
@@ -43,7 +46,8 @@ func (l *Log) stored(m *Moment, id api.RequestID) *row {
 	return l.kept.find(m, id)
 }
 
-// lookupOriginal returns what a key without a row stands for, if it spells id.
+// lookupOriginal returns the status of the original whose node-assigned ID is id. It answers for an
+// idempotency key that is the string form of id and has no row of its own.
 func (l *Log) lookupOriginal(m *Moment, id api.RequestID) *row {
 	switch x := l.stored(m, id); {
 	case l.isForeign(m, id):
@@ -57,7 +61,9 @@ func (l *Log) lookupOriginal(m *Moment, id api.RequestID) *row {
 	return absent
 }
 
-// lookupWithRetries returns what is known of a node-assigned ID, or else of its retries.
+// lookupWithRetries returns the status of the request with a node-assigned ID. Unless that request
+// was applied or belongs to another scope, the row of a retry takes its place if the retry was
+// applied or the request is absent.
 func (l *Log) lookupWithRetries(m *Moment, id api.RequestID) *row {
 	x := l.lookupAtNode(m, id)
 	_, key := m.names(id)
@@ -70,7 +76,9 @@ func (l *Log) lookupWithRetries(m *Moment, id api.RequestID) *row {
 	return x
 }
 
-// decideOriginal decides about an original by its retries. It returns zero values if there is none.
+// decideOriginal handles an original that arrives after its ID was used as an idempotency key. It
+// returns the result of an equal retry that was applied, or else CodeFenced if the key has a row in
+// the original's scope. Otherwise it returns zero values.
 func (l *Log) decideOriginal(r *api.Request, named api.RequestID) (api.Result, api.Code) {
 	_, key := l.names(named)
 	own := l.keys.find(&l.Moment, key)
@@ -87,12 +95,14 @@ func (l *Log) decideOriginal(r *api.Request, named api.RequestID) (api.Result, a
 	return api.Result{}, ""
 }
 
-// decideRetry decides about a request whose key has no row, by its original. It returns zero values
-// if the key is a new one.
+// decideRetry handles a retry whose idempotency key has no row. It returns the result or the
+// refusal that follows from the status of the original, whose ID is id. It returns zero values if
+// the retry counts as a new request.
 func (l *Log) decideRetry(r *api.Request, id api.RequestID) (api.Result, api.Code) {
 	x, own := l.lookupOriginal(&l.Moment, id), true
 	if x == absent {
-		x, own = l.lookupOriginal(&l.Moment, unscoped(id)), false // it may have had no token
+		// The original may have been sent without a token, and so without a scope.
+		x, own = l.lookupOriginal(&l.Moment, unscoped(id)), false
 	}
 	applied := x.fate.State == api.FateApplied
 	switch {
@@ -108,7 +118,7 @@ func (l *Log) decideRetry(r *api.Request, id api.RequestID) (api.Result, api.Cod
 	return api.Result{}, ""
 }
 
-// evictKept drops the oldest kept result before its time.
+// evictKept drops the oldest kept result to free space, even if its retention has not ended.
 func (l *Log) evictKept() {
 	x := l.kept.rows[0]
 	l.kept.remove(l.Index, x)
