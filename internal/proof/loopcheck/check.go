@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// minReplicas makes the order of a map show. Go iterates over a map with two keys in the less
-	// common order one time in eight, which so many replicas miss once in a million checks.
+	// minReplicas is enough replicas to expose a dependence on the iteration order of a map. Go
+	// iterates over a map with two keys in the less common order one time in eight, so all 104
+	// replicas miss that order once in a million checks.
 	minReplicas = 104
 	// maxCuts limits the places in the log at which replicas are saved, restored and restarted.
 	maxCuts = 24
@@ -36,7 +37,7 @@ type checker struct {
 	notes     []Note
 }
 
-// Note is a limit of a check, or a finding that is no fault.
+// Note describes something that a check could not cover, or a finding that does not fail the test.
 type Note struct {
 	Text      string
 	IsWarning bool // the user should change the program or its test
@@ -88,8 +89,9 @@ func tempDir(t *testing.T) string {
 	return dir
 }
 
-// recordReference runs the replica with which all others are compared. It runs outside a bubble, so
-// the goroutines and channels that a library creates on first use belong to none.
+// recordReference runs the replica with which all others are compared. It runs outside any synctest
+// bubble, so that the goroutines and channels that a library creates on first use do not belong to
+// a bubble.
 func (c *checker) recordReference() error {
 	r := c.run(plain, len(c.log))
 	if r.err != nil {
@@ -106,7 +108,8 @@ func (c *checker) recordReference() error {
 	return nil
 }
 
-// run plays a scenario on a new replica, which then applies the log up to end commands.
+// run plays a scenario on a new replica, lets the replica continue until it has applied end
+// commands, and returns it stopped.
 func (c *checker) run(s scenario, end int) *replica {
 	c.replicas++
 	r := newReplica(c, s)
@@ -134,7 +137,8 @@ func (c *checker) check(scenarios ...scenario) error {
 	return nil
 }
 
-// cuts returns numbers of commands from 0 to one round, in ascending order.
+// cuts returns the places at which replicas are saved, restored and restarted, as numbers of
+// commands. They ascend evenly from 0 to the end of the log's first round.
 func (c *checker) cuts() (cuts []int) {
 	round := len(c.log) / 2
 	steps := min(round, maxCuts)
@@ -163,7 +167,7 @@ func (c *checker) command(index int) string {
 	return name
 }
 
-// after names the place in the log that follows a number of commands.
+// after describes, for a message, the place in the log that follows count commands.
 func (c *checker) after(count int) string {
 	if count == 0 {
 		return "before the first command"

@@ -26,9 +26,10 @@ const (
 	// minPause and maxPause bound the time that passes between two commands.
 	minPause = 10 * time.Second
 	maxPause = 400 * day
-	// maxPauses is the sum of all pauses. The clock of a bubble ends in the year 2262.
+	// maxPauses limits the sum of all pauses, because the clock of a bubble ends in the year 2262.
 	maxPauses = 200 * 365 * day
-	// pauseBudget is the real time for all pauses, during which the program's tickers fire.
+	// pauseBudget is the real time that all pauses together may take. A pause costs real time because
+	// the program's tickers fire during it.
 	pauseBudget = 200 * time.Millisecond
 	// bubbleTimeout is how long the goroutines that a program leaves behind may take to block.
 	bubbleTimeout = 20 * time.Millisecond
@@ -85,8 +86,8 @@ func launchInBubble(t *testing.T, clock time.Time, f func()) (leave func()) {
 	}
 }
 
-// swapLocal sets time.Local, and returns its former value. It hides from the race detector, because
-// any goroutine that calls time.Now reads that pointer, and either value serves it.
+// swapLocal sets time.Local, and returns its former value. It is exempt from the race detector,
+// because any goroutine that calls time.Now reads that pointer, and either value will do for it.
 //
 //go:norace
 //go:noinline
@@ -96,7 +97,8 @@ func swapLocal(zone *time.Location) (former *time.Location) {
 	return former
 }
 
-// runsAlone reports whether no other test runs beside t. Only Setenv reveals that, by a panic.
+// runsAlone reports whether no other test runs in parallel with t. Only t.Setenv reveals that: it
+// panics in a parallel test.
 func runsAlone(t *testing.T) (alone bool) {
 	defer func() { alone = recover() == nil }()
 	t.Setenv("DRYSTONETEST_LOOP", "1")

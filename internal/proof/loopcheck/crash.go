@@ -36,8 +36,8 @@ func (l watchedLoop) Deliver(task application.LogTask) []byte {
 	return l.LogLoop.Deliver(task)
 }
 
-// crash applies the log up to a number of commands. It then restarts the replica as if it had been
-// killed when it asked for the position after them.
+// crash applies the log up to count commands. It then restarts the replica as if it had been killed
+// when its loop called Entry.Position after the last of those commands.
 //
 // A goroutine cannot be killed. So crash copies the files at that moment, lets the program end in
 // an orderly way, and puts the copy in place of its files.

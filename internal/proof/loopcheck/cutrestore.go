@@ -33,7 +33,7 @@ const (
 		"CheckLoop did not restart it. A deferred Close may wait for an open transaction"
 )
 
-// cutReader fails in place of the end of its bytes.
+// cutReader returns errCutRestore where its source returns io.EOF or another error.
 type cutReader struct {
 	from      io.Reader
 	hasFailed atomic.Bool
@@ -60,7 +60,7 @@ func (c *checker) checkCutRestore() {
 		c.note(noteNotChecked + err.Error())
 		return
 	}
-	c.notes = nil // the test's own process has them already
+	c.notes = nil // the parent process has recorded these notes already
 	state := c.snapshots[c.largestCut()].state()
 	s := scenario{story: storyCutRestore, cause: causeCutRestore}
 	r := newReplica(c, s)
@@ -76,7 +76,7 @@ func (c *checker) checkCutRestore() {
 		return
 	}
 	if !reader.hasFailed.Load() {
-		return // the loop needs no more than it has read
+		return // the loop stopped reading before the point of failure
 	}
 	r.durable = 0 // the program may have deleted its position
 	r.start()
@@ -94,7 +94,7 @@ func (c *checker) checkCutRestore() {
 }
 
 // restoreAndStop delivers a Restore, and then ends the loop. It reports whether the program has
-// returned or panicked in time. The machine takes no part, because its own defenses against an
+// returned or panicked in time. It bypasses the state machine, whose own defenses against an
 // incomplete state would hide the program's mistake.
 func (r *replica) restoreAndStop(state io.Reader) bool {
 	p := r.process

@@ -41,8 +41,9 @@ const (
 		"Create the whole state in the function that CheckLoop calls."
 )
 
-// diagnose returns the error for a replica that differs from the reference. Its scenario is the
-// cause only if replicas agree that do nothing but apply the log, or if its clock explains it.
+// diagnose returns the error for a replica that differs from the reference. It first runs controls,
+// which only apply the log. It blames the scenario s only if all controls agree with the reference
+// up to the difference, or if the scenario's clock explains the difference.
 func (c *checker) diagnose(s scenario, d difference) error {
 	end := int(d.at+1) / 2
 	var controls []observations
@@ -77,7 +78,8 @@ func (c *checker) diagnose(s scenario, d difference) error {
 	return c.reportAt(d, s)
 }
 
-// recurs reports whether a scenario has the same observation each time that it is played.
+// recurs reports whether the scenario s gives the same differing observation, d.got, in each of
+// several further runs.
 func (c *checker) recurs(s scenario, d difference, end int) bool {
 	const plays = 4
 	for range plays {

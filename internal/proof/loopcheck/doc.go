@@ -8,7 +8,10 @@
 // The first replica only applies the log. Its replies, and its states if the program formats them,
 // are the reference. Each later replica plays a scenario, which differs from the reference in one
 // respect, and so names the likely cause of a difference. Nondeterminism can show in any scenario,
-// so diagnose rules that out first.
+// so diagnose rules that out first, with controls: further replicas that only apply the log.
+//
+// A cut is a place in the log, given as a number of commands, at which replicas are saved, restored
+// or restarted. A view is a snapshot that has been taken but may not have been written yet.
 //
 // The bytes of two snapshots prove little, because equal states may be encoded differently. They
 // count only in the two narrow cases of snapshots.go, for programs whose replies hide the state.

@@ -8,8 +8,10 @@ import (
 
 // A cluster packs concurrent commands into one log entry, so they share an Entry.Index. A correct
 // loop may put that index into its replies and its state, so a replica with other indexes cannot
-// simply be compared with the reference. It is compared with two controls, in which the commands of
-// each pair have different indexes, and which agree wherever the first one's index does not show.
+// simply be compared with the reference. A replica in which pairs of commands share an index is
+// therefore compared with two controls, in which each command has its own index. The controls
+// differ only in the index of each pair's first command, so they agree on every observation that
+// does not depend on that index.
 //
 // A difference is a fault only if the loop loses commands. All nodes get the same indexes, so a
 // loop may count its log entries, for example.
@@ -23,10 +25,10 @@ const causeCountedIndexes = "That is correct if the loop means to count log entr
 
 // pairing gives each pair of consecutive commands two log indexes.
 type pairing struct {
-	shift    int // 0 or 1: how many commands the first pair lacks
+	shift    int // 0, or 1 if the first pair has only one command
 	base     int // is added to all indexes
 	distance int // from one pair to the next
-	gap      int // from the first index of a pair to the second, which does not depend on it
+	gap      int // how far a pair's first index is below its second; 0: they are equal
 }
 
 func (p pairing) logIndex(count int) uint64 {
@@ -122,7 +124,7 @@ func (c *checker) losesCommands(p pairing, shared, near observations) bool {
 	return mattersLess(seconds, firsts) || mattersLess(firsts, seconds)
 }
 
-// influence is how far the observations depend on the content of some commands.
+// influence is the degree to which the observations depend on the content of some commands.
 type influence int
 
 const (
@@ -145,9 +147,13 @@ func influenceOf(replaced []int, before, after observations) influence {
 	return briefInfluence
 }
 
-// isHarmedBySharing reports whether a shared index has changed an observation that shows no
-// index. An observation that shows an index may change, as in a loop that numbers the commands
-// within each index, unless the command has left no trace.
+// isHarmedBySharing reports whether sharing an index has changed the observation at a point in a
+// way that suggests a fault. shared, near and far are the observations with gaps of 0, 1 and 2.
+//
+// If the controls near and far agree with the reference, the observation does not depend on
+// indexes, and any change counts. If they agree only with each other, it may change, as in a loop
+// that numbers the commands within each index. A change then counts only if the command has left no
+// trace: an empty reply, or an unchanged state.
 func (c *checker) isHarmedBySharing(at point, shared, near, far observations) bool {
 	got, isObserved := shared[at]
 	switch {

@@ -44,9 +44,10 @@ type order struct {
 }
 
 var (
-	// ownOrder is nil unless this process is such a child.
+	// ownOrder is nil unless this process is a child that a check has started.
 	ownOrder = takeOrder()
-	// A child starts as this process did, whatever the tests have changed since.
+	// A child gets the environment and the working directory with which this process started, even if
+	// tests have changed them since.
 	startEnvironment = os.Environ()
 	startDir, _      = os.Getwd()
 
@@ -146,7 +147,7 @@ func (c *checker) runChild(call int) (notes []Note, err error) {
 		return nil, err
 	}
 	_ = child.Wait()
-	_ = syscall.Kill(-child.Process.Pid, syscall.SIGKILL) // processes that its test has started
+	_ = syscall.Kill(-child.Process.Pid, syscall.SIGKILL) // ends what the child has started
 	result, err := os.ReadFile(o.Result)
 	if err != nil {
 		return nil, err
@@ -155,8 +156,9 @@ func (c *checker) runChild(call int) (notes []Note, err error) {
 	return notes, err
 }
 
-// childArguments returns the flags that run only one test, with the user's own flags. Those of
-// package testing are left out, because they name the files of this process, such as its profiles.
+// childArguments returns the flags that run only one test, followed by the user's own flags. It
+// omits the flags of package testing, except -test.short, because they name files of this process,
+// such as its profiles.
 func childArguments(test string) []string {
 	levels := strings.Split(test, "/")
 	for i, name := range levels {

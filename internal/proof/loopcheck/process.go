@@ -20,7 +20,7 @@ type Process struct {
 	Dir string
 
 	log    application.DetachedLog
-	logged firstMessage  // a mistake of the loop
+	logged firstMessage  // the first logged message, which reports a mistake of the loop
 	opened chan struct{} // closed when the program has its log
 	exited chan struct{} // closed when the program has returned or panicked
 
@@ -81,7 +81,7 @@ func (p *Process) run(program func(*Process)) {
 	program(p)
 }
 
-// stack returns where the program's goroutine is now.
+// stack returns the current stack trace of the program's goroutine, or "" if it has none.
 func (p *Process) stack() string {
 	name, _ := p.goroutine.Load().(string)
 	all := make([]byte, 4<<20)

@@ -49,7 +49,7 @@ func newReplica(c *checker, s scenario) *replica {
 	return r
 }
 
-// wipe gives a stopped replica an empty directory, and no past.
+// wipe resets a stopped replica to an empty directory, an empty journal and no snapshot.
 func (r *replica) wipe() {
 	r.removeFiles()
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
@@ -60,10 +60,11 @@ func (r *replica) wipe() {
 	r.durable = 0
 }
 
-// removeFiles frees the disk early. The test tries again when it ends.
+// removeFiles frees disk space early. It ignores errors, because the test's cleanup tries again.
 func (r *replica) removeFiles() { _ = os.RemoveAll(r.dir) }
 
-// start calls the program, and waits until its loop runs. The log is then at the replica's base.
+// start calls the program, and waits until its loop runs. The replica then continues with the first
+// command after r.base, the snapshot that it restored last.
 func (r *replica) start() {
 	if r.err != nil {
 		return
@@ -151,7 +152,8 @@ func (r *replica) applyNext() {
 	}
 }
 
-// flush has a state on disk commit its commands, and then observes the state.
+// flush makes a program with a state on disk commit the applied commands. It then observes the
+// state, of any program.
 func (r *replica) flush() {
 	if m := r.disk; m != nil {
 		r.step("at the Flush "+r.checker.after(r.applied), func() error {
@@ -184,7 +186,8 @@ func (r *replica) observe(at point, got string) {
 	}
 }
 
-// freeze gives the loop an entry with Save or Freeze. writeViews completes the result.
+// freeze delivers an entry with Save or Freeze to the loop, and returns the view. The view's
+// snapshot is complete only after writeViews.
 func (r *replica) freeze() *view {
 	if r.err != nil {
 		return &view{}
@@ -218,7 +221,7 @@ func (r *replica) writeViews() {
 	}
 }
 
-// save returns a snapshot that is written at once.
+// save takes a snapshot, writes it at once, and returns it.
 func (r *replica) save() snapshot {
 	v := r.freeze()
 	r.writeViews()
@@ -247,7 +250,8 @@ func (r *replica) restore(s snapshot) {
 	r.observeState()
 }
 
-// load sets the machine to a snapshot. A state on disk that includes it gets no Restore.
+// load restores the machine from a snapshot. The loop gets no Restore if its state on disk already
+// includes the snapshot.
 func (r *replica) load(s snapshot) {
 	m, onDisk, content := r.machine, r.disk, bytes.NewReader(s.content)
 	switch {

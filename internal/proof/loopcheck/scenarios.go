@@ -166,8 +166,9 @@ func (c *checker) checkLateViews() error {
 	return c.checkViewBytes()
 }
 
-// checkOldData restores snapshots on replicas that have a state: one that lags, the largest one,
-// and each one in turn for the snapshot of the empty state.
+// checkOldData checks that Restore leaves no old data behind. It restores the snapshot of each cut
+// over the state of the previous cut, and over the largest state. It also restores the snapshot of
+// the empty state over the state of each cut.
 func (c *checker) checkOldData() error {
 	cuts, largest := c.cuts(), c.largestCut()
 	for i, cut := range cuts[1:] {
@@ -192,7 +193,8 @@ func (c *checker) checkOldData() error {
 	})
 }
 
-// checkOverwrite restores a snapshot on a replica that has applied a number of commands.
+// checkOverwrite restores the snapshot s on a replica that already has a state. old is the number
+// of commands that the replica has applied before.
 func (c *checker) checkOverwrite(old int, s snapshot) error {
 	var again snapshot
 	overwriting := scenario{
@@ -253,7 +255,7 @@ func (c *checker) restarting(cut int, cause string) scenario {
 	}
 }
 
-// checkRepeats adds replicas until there have been minReplicas.
+// checkRepeats runs further replicas that only apply the log, until minReplicas have run in all.
 func (c *checker) checkRepeats() (err error) {
 	for err == nil && c.replicas < minReplicas {
 		err = c.check(scenario{story: "has applied the same commands", cause: causeRandom})

@@ -13,9 +13,10 @@ import (
 // confirmations is how often the bytes of snapshots must show a fault before it is reported.
 const confirmations = 20
 
-// snapshot is a saved state. The zero value is the empty stream of a state on disk.
+// snapshot is a saved state. The zero value is a snapshot of no bytes, which a program with a state
+// on disk restores as the empty state.
 type snapshot struct {
-	count   int // of the commands that it includes
+	count   int // how many commands it includes
 	content []byte
 }
 
@@ -30,7 +31,7 @@ func (s snapshot) state() string {
 // view is a snapshot that may not have been written yet.
 type view struct {
 	snapshot              // its content is valid once write has returned
-	write    func() error // writes it once, and waits for that
+	write    func() error // writes the snapshot at the first call; each call waits for that write
 }
 
 func newView(count int, frozen io.WriterTo) *view {
@@ -72,12 +73,14 @@ func isPermutation(a, b string) bool {
 	return surplus == [256]int{}
 }
 
-// checkOverwrittenBytes finds old data that no reply shows. The scenario restores s over the state
-// after old commands, and saves the result in again. That is a fault if the result is always larger
-// than s, although a new replica always reproduces s.
+// checkOverwrittenBytes detects old data that survives a Restore but shows in no reply. The
+// scenario overwriting applies as many commands as old gives, restores s, and saves the resulting
+// state in again. It is a fault if again is larger than s in every run, although a new replica
+// always reproduces s.
 //
-// A correct Restore may leave an empty map where s has none. So s must not be the empty state, and
-// a replica that was ahead of s must have kept all of its state.
+// A correct Restore may leave an empty map where s has none, which also makes the snapshot larger.
+// So the check skips an s that is no larger than the empty state, and blames a replica that was
+// ahead of s only if it has kept all of its old state.
 func (c *checker) checkOverwrittenBytes(
 	overwriting scenario, old int, s snapshot, again *snapshot,
 ) error {
@@ -106,8 +109,9 @@ func (c *checker) checkOverwrittenBytes(
 	return report("the next snapshot", s.state(), again.state(), overwriting)
 }
 
-// checkViewBytes finds a function of Freeze that reads the live state, where no reply shows it. A
-// view that is written late then always has the bytes of the later state, and not of its own.
+// checkViewBytes detects that the function which the loop passes to Freeze reads the live state,
+// even if no reply shows it. A view that is written late then always has the bytes of the later
+// state, instead of the state at its Freeze.
 func (c *checker) checkViewBytes() error {
 	if c.formatsState {
 		return nil

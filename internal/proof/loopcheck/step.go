@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// These are variables for the sake of tests.
+// These timeouts are variables so that tests can change them.
 var (
 	// stepTimeout is how long a program may take to start, to handle an entry, or to return.
 	stepTimeout = 10 * time.Second
@@ -20,8 +20,9 @@ var (
 	exitTimeout = time.Second
 )
 
-// step calls work, which waits for the program, and reports whether it has succeeded. Otherwise it
-// fails the replica, and work may still be running. where completes "the program panics".
+// step calls work, which waits for the program, and reports whether work has succeeded. If not,
+// step fails the replica, and work may still be running. where names the step in error messages, as
+// in "the program panics " + where.
 func (r *replica) step(where string, work func() error) bool {
 	if r.err != nil {
 		return false
