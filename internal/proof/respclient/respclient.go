@@ -15,9 +15,9 @@ import (
 // Reply is a value of RESP2 or RESP3.
 type Reply struct {
 	Kind     byte   // its first byte, such as '+', '-', ':', '$' or '*'
-	Text     string // of all but an aggregate
+	Text     string // the value, unless the reply is an aggregate
 	Null     bool
-	Elements []Reply // of an aggregate; a map has its keys and values in turn
+	Elements []Reply // an aggregate's elements; in a map, keys and values alternate
 }
 
 // String returns the reply on one line, with its types: +OK, :1, "text", [:1 :2], or $nil.
@@ -44,8 +44,8 @@ func (r Reply) ErrorCode() string {
 	return code
 }
 
-// Texts returns the texts of an aggregate's elements, the one text of another reply, or nil for
-// null.
+// Texts returns the Text of each element of an array. For a null reply it returns nil, and for any
+// other reply a slice with that reply's Text.
 func (r Reply) Texts() (all []string) {
 	if !r.Null && r.Kind != '*' {
 		return []string{r.Text}
@@ -99,7 +99,7 @@ func (c *Conn) Do(command ...string) (Reply, error) {
 	return c.Receive()
 }
 
-// Receive returns the next reply. An error reply is not an error.
+// Receive returns the next reply. A Redis error reply is returned as a Reply, with a nil error.
 func (c *Conn) Receive() (Reply, error) {
 	line, err := c.in.ReadString('\n')
 	if err != nil {
