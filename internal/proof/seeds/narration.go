@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/sim"
 )
 
-// otherEndings maps a scenario to another that begins with the same parts and ends differently.
-// In the paper, (e) happens instead of (d), so one run cannot show both.
+// otherEndings maps a scenario to another that begins with the same parts and ends differently. In
+// Figure 8 of the Raft paper, (e) happens instead of (d), so one run cannot show both.
 var otherEndings = map[string]string{"figure8": "figure8-committed"}
 
 // narrationWidth is the column at which sentences wrap.
@@ -35,7 +35,8 @@ func (c *Command) narrate(r *sim.Report) {
 	if o.Scenario == "" || !r.OK() {
 		return
 	}
-	// The first run's options may carry the hooks of --story and of the progress line.
+	// Build new options, because the first run's may carry the hooks of --story and of the progress
+	// line.
 	other := sim.Run(sim.Options{
 		Seed: o.Seed, Scenario: o.Scenario, Engine: c.Engine, Store: o.Store, Narrate: true,
 	})
