@@ -14,43 +14,45 @@ import (
 // the present address of every machine that has moved, in any order, and may lack the others. In
 // other runs, one machine keeps advertising a DNS name that no longer leads to it.
 
-// hintsOnly: a member sends its hello only to an address that some node has advertised. An address
-// that it has only from --cluster gets nothing but the question who is there.
+// hintsOnly is the property that a member sends its hello only to an address that some node has
+// advertised. To an address that it has only from --cluster, it sends nothing but an inquiry about
+// which node listens there.
 const hintsOnly = "Hints Only"
 
 var (
-	markAllMoved      = newMark("all moved")       // at the same time
-	markListReordered = newMark("list reordered")  // at the start of a member
+	markAllMoved      = newMark("all moved")       // all members moved at the same time
+	markListReordered = newMark("list reordered")  // a member started with such a --cluster
 	markListShortened = newMark("list shortened")  // likewise
-	markWrongGuess    = newMark("wrong own entry") // a member begins with the address of another
+	markWrongGuess    = newMark("wrong own entry") // a member guessed its own address wrongly
 	markFoundByHint   = newMark("found by hint")   // a search has found a member
-	markFoundBySource = newMark("stale DNS")       // at the address from which it has called
+	markFoundBySource = newMark("stale DNS")       // a search found one at its source address
 	markTwoStale      = newMark("two stale names") // the two machines must find each other
 )
 
-// strangerAddress is in some lists. A node of another cluster listens there.
+// strangerAddress appears in some --cluster lists. A node of another cluster listens there.
 const strangerAddress = "stranger:1"
 
-// moving is the state of the moves.
+// moving holds the state of a run's address changes.
 type moving struct {
-	random random    // its own, so that the other draws of a seed stay as they are
+	random random    // separate, so that it does not shift the seed's other random draws
 	stale  []*server // the machines whose DNS entries are stale
 }
 
-// mayMove reports whether machines move now.
+// mayMove reports whether machines may change their addresses now.
 func (w *world) mayMove() bool {
 	needsListed := w.plan.founding && !w.founded() // a stored list has the present addresses
 	needsListed = needsListed || w.careless.doubles != nil
 	return w.story == nil && !w.healing && !w.hasStaleDNS() && !needsListed
 }
 
-// hasStaleDNS reports whether a run has a stale DNS entry in place of moves. A machine with one can
-// be found only by those that it can reach, and cannot join, so the members must stay as they are.
+// hasStaleDNS reports whether this run has a stale DNS entry instead of address changes. A machine
+// with a stale entry can be found only by the machines that it can reach, and it cannot join. So
+// only runs without membership changes qualify.
 func (w *world) hasStaleDNS() bool {
 	return w.story == nil && w.plan.churn == 0 && w.Options.Seed%7 < 3
 }
 
-// settle gives a machine an address that none has had.
+// settle gives a machine an address that no machine has had before.
 func (h *server) settle() {
 	h.address = fmt.Sprintf("machine%d:%d", h.index+1, h.boot)
 	h.world.addresses[h.address] = h
@@ -77,7 +79,8 @@ func (h *server) mayChangeAddress() {
 	}
 }
 
-// outdateDNS lets the address that a machine advertises lead nowhere.
+// outdateDNS makes a machine's DNS entry stale: the address that it advertises no longer reaches
+// it, and only its source address does.
 func (h *server) outdateDNS() {
 	w := h.world
 	w.moving.stale = append(w.moving.stale, h)
@@ -87,7 +90,7 @@ func (h *server) outdateDNS() {
 }
 
 // mayOutdateSecondDNS restarts a second machine with a stale DNS entry, once all machines are
-// healthy. Only a third member can tell the two where the other one is.
+// healthy. The two machines can then learn each other's addresses only from a third member.
 func (w *world) mayOutdateSecondDNS() {
 	if len(w.moving.stale) != 1 || len(w.hosts) < 3 || !w.allTellRoutes() {
 		return
@@ -104,7 +107,8 @@ func (w *world) mayOutdateSecondDNS() {
 	second.outdateDNS()
 }
 
-// allTellRoutes reports whether all machines are members that run the newest release.
+// allTellRoutes reports whether all machines are members that report their routes (see
+// api.RoutesSince), and none of them is under repair.
 func (w *world) allTellRoutes() bool {
 	f := w.check.latest()
 	return f != nil && len(w.machinesOf(f)) == len(w.hosts) &&
@@ -157,8 +161,9 @@ func (w *world) planAllMove() {
 	})
 }
 
-// addList adds --cluster to the configuration of a start. A member's list may give any address for
-// any ID. Package nodeconfig finds the member's own entry, unless the member has moved.
+// addList adds --cluster to the configuration of a starting node. A member's list may give any
+// address for any ID. The member's own address is correct, because package nodeconfig finds its
+// entry, unless the member has moved.
 func (h *server) addList(c *membership.Config, isMember bool) {
 	w, r := h.world, &h.world.moving.random
 	c.Cluster = make(map[uint64]string)
@@ -204,7 +209,7 @@ func (h *server) checkDial(p *contact) {
 	}
 }
 
-// inquire asks an address who is there, as transport.Transport.WhoIs does.
+// inquire asks which node listens at an address, as transport.Transport.WhoIs does.
 func (h *server) inquire(q search.Inquiry) {
 	w, boot, waits := h.world, h.boot, true
 	answered := func(hello wire.Hello) {

@@ -7,14 +7,15 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// This file has the blocking writes and reads of an Application. They wait as those of a service
-// do: strictly, and without names (api.Wait).
+// This file has the blocking writes and reads of an Application. They wait like a service's
+// requests: with api.Wait.Strict set, and without names to wait for.
 
 // strictWait is broken if a request that waits strictly runs when it is not ready, or too late.
 const strictWait = "Strict Wait"
 
-// blocks draws whether an operation of an application waits until it is ready. After the faults few
-// do, because the cluster must then complete operations at a certain rate.
+// blocks decides at random whether an operation of an application waits until it is ready. In the
+// liveness phase only one in eight does, because the cluster must then complete operations at a
+// minimum rate.
 func (c *clients) blocks(op *operation) bool {
 	a := c.world.Options.Application
 	if a.Waits == nil || op.about != nil || op.kind != api.MachineCommand || !a.Waits(op.command) {
@@ -23,7 +24,8 @@ func (c *clients) blocks(op *operation) bool {
 	return !c.world.healing || c.random.below(8) == 0
 }
 
-// waitStrictly draws how an attempt of an application waits, and when its client leaves.
+// waitStrictly returns random wait options for an attempt of an application's operation. It may
+// also schedule its client to hang up.
 func (c *clients) waitStrictly(ticket replica.Ticket, a *attempt) *api.Wait {
 	w, r := c.world, &c.random
 	w.truth.watch(c.ops[a.op].command)
@@ -46,7 +48,8 @@ func (c *clients) waitStrictly(ticket replica.Ticket, a *attempt) *api.Wait {
 	return a.strict
 }
 
-// drawAdmit draws a version gate, which may need a query and may refuse.
+// drawAdmit returns a random function for api.Wait.Admit. Like a version gate, that function may
+// run a query, and may refuse the write.
 func (c *clients) drawAdmit() func(ask func([]byte) []byte) api.Code {
 	r := &c.random
 	var query []byte
@@ -65,8 +68,9 @@ func (c *clients) drawAdmit() func(ask func([]byte) []byte) api.Code {
 	}
 }
 
-// checkStrictStart checks an attempt that a node is about to propose, before it gets its name. Only
-// the first attempt, and one that replaces a fenced one, may start after api.Wait.AtMostMs.
+// checkStrictStart checks an attempt that a node is about to propose, before its new node-assigned
+// ID is recorded. Only the first attempt, and an attempt that replaces a fenced one, may start
+// after api.Wait.AtMostMs.
 func (c *clients) checkStrictStart(h *server, a *attempt) {
 	if a.strict == nil || a.named == (api.RequestID{}) || h.clock() < a.takenAt+a.strict.AtMostMs {
 		return
@@ -96,8 +100,9 @@ func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult)
 	}
 }
 
-// checkForwarded checks a readiness check that is not for a client of this node. If a leader runs
-// it, it may be for a client of a node that lags.
+// checkForwarded verifies the result of a readiness check that no client of this node has
+// requested. A leader may run such a check for a client of a lagging node, so checkForwarded
+// records the last entry at which the result was "not ready".
 func (c *clients) checkForwarded(h *server, q *replica.Query, r *api.ReadResult) {
 	c.checkReadiness(h, q, r)
 	if history := c.world.truth.historyOf(q.Query); history != nil && !api.Ready(r.Reply) {
@@ -105,8 +110,9 @@ func (c *clients) checkForwarded(h *server, q *replica.Query, r *api.ReadResult)
 	}
 }
 
-// checkSleepers checks that no wake-up is lost: a command that is ready by the model, at the entry
-// that the node has applied, has a request that is awake, or none that sleeps.
+// checkSleepers checks that no wake-up is lost. If the model finds a command ready at the entry
+// that the node has applied, and a request with that command sleeps there, then another request
+// with the same command must be awake.
 func (c *clients) checkSleepers(h *server, applied uint64) {
 	var sleepers []*operation
 	covered := map[string]bool{} // commands with a request that is awake, or that were checked

@@ -8,14 +8,14 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// In some runs the first start is careless, in one of two ways.
+// In some runs the operator makes one of two mistakes when the cluster first starts.
 //
 // One or two founders are doubled: a second machine starts with the same ID, and the --cluster of
-// each other founder leads to either of them. The links come and go meanwhile, so the founders meet
-// in any order. The property Identity finds a second cluster.
+// each other founder leads to either of the two. The links come and go meanwhile, so the founders
+// meet in any order. The property Identity fails if a second cluster forms.
 //
-// Or a founder is wiped while another has not started yet. Nobody helps then, so the property
-// Liveness finds founders that need a further step.
+// Or a founder is wiped while another has not started yet. No operator helps in that case, so the
+// property Liveness fails if the founders cannot form a cluster by themselves.
 
 var (
 	markFounderDoubled = newMark("founder doubled")
@@ -24,9 +24,9 @@ var (
 	markFounderWiped   = newMark("founder wiped")  // before another had started
 )
 
-// careless is the state of a careless first start.
+// careless holds the state of a run whose first start has one of these mistakes.
 type careless struct {
-	random  random    // its own, so that the other draws of a seed stay as they are
+	random  random    // separate, so that it does not shift the seed's other random draws
 	doubles []*server // the second machines, until an operator has dealt with them
 	surplus []*server // the machines that an operator has told to join instead
 }
@@ -47,7 +47,8 @@ func (w *world) planCarelessStart() {
 		return
 	}
 	w.double(one)
-	if w.plan.nodes >= 3 && r.below(2) == 0 { // a founder must remain that both clusters would need
+	// One founder must remain without a double, so that two clusters would both need it.
+	if w.plan.nodes >= 3 && r.below(2) == 0 {
 		w.double(another)
 	}
 	until := r.between(second, 5*second)
@@ -108,7 +109,8 @@ func (h *server) listedMachine(id uint64) *server {
 	return w.hosts[id-1]
 }
 
-// shuffleLinks cuts other links again and again, until a given time.
+// shuffleLinks cuts a new random set of links again and again. At the time until, it restores all
+// links and stops.
 func (w *world) shuffleLinks(until int64) {
 	r := &w.careless.random
 	w.net.heal()
@@ -125,8 +127,8 @@ func (w *world) shuffleLinks(until int64) {
 	w.disturb(r.between(50*ms, 500*ms), func() { w.shuffleLinks(until) })
 }
 
-// resolveDoubles does what the status of the nodes tells an operator to do. It leaves one machine
-// with each ID, and tells the other to join.
+// resolveDoubles acts as an operator who follows the advice in the nodes' status. Of two machines
+// with one ID, it keeps one and restarts the other with --join.
 func (w *world) resolveDoubles() {
 	x := &w.careless
 	if w.check.first == nil {
@@ -159,8 +161,9 @@ func (w *world) hasFoundedOrIsDoubled(h *server) bool {
 	return h.record.cluster != "" || slices.ContainsFunc(w.careless.doubles, isDouble)
 }
 
-// stopDoubles takes the second machines out while no cluster has formed, and restarts the founders
-// with the right list. Their directories are wiped only if one has confirmed a second machine.
+// stopDoubles removes the second machines while no cluster has formed, and restarts the founders
+// with the right list. It wipes the founders' directories only if one of them has confirmed a
+// second machine as its peer.
 func (w *world) stopDoubles() {
 	x, founders := &w.careless, w.hosts[:w.plan.nodes]
 	w.reach(markDoubleStopped)

@@ -22,19 +22,21 @@ var (
 // maxImages bounds the copies of one run, because each is a further machine.
 const maxImages = 3
 
-// images is the state of the copying.
+// images holds the state of a run's copies of data directories.
 type images struct {
-	random random // its own, so that the other draws of a seed stay as they are
+	random random // separate, so that it does not shift the seed's other random draws
 	made   int
-	// founder is the ID of the founder whose directory is copied. Copies of all but one founder would
-	// form a cluster of their own with that one, once it is wiped.
+	// founder is the ID of the only founder whose directory may be copied. If all founders but one
+	// were copied, the copies would form a second cluster with the remaining founder once that is
+	// wiped.
 	founder raft.NodeID
 	wiped   raft.NodeID // the only other founder that has been wiped since, or 0
 }
 
-// mayWipe reports whether a machine may be wiped, and records the founder that will be. A founder's
-// copy keeps the pledge of each empty directory that it meets, so it could form a cluster with
-// founders that were wiped one after another.
+// mayWipe reports whether a machine may be wiped. Once a founder has been copied, only one other
+// founder may be, and mayWipe records which. The copy remembers the incarnation that each empty
+// directory pledges to it, so it could form a second cluster with founders that were wiped one
+// after another.
 func (x *images) mayWipe(h *server) bool {
 	if x.founder == 0 || h.listed == nil || h.id == x.founder {
 		return true
@@ -43,8 +45,9 @@ func (x *images) mayWipe(h *server) bool {
 	return x.wiped == h.id
 }
 
-// planImage may plan a copy of a directory without a cluster, whose process has just started. It
-// may also kill that process, so that copies and restarts meet the admission of an earlier start.
+// planImage may schedule a copy of the directory of a process that has just started and has no
+// cluster. It may also kill that process, so that a copy or a later start finds that an earlier
+// start has already been admitted.
 func (h *server) planImage() {
 	w, r := h.world, &h.world.images.random
 	if w.story != nil || w.healing || w.plan.churn == 0 || h.identity.Cluster != "" {
@@ -103,8 +106,8 @@ func (h *server) makeImage() {
 	w.disturb(pick(r, 0, r.spread(second), r.spread(8*second)), launch)
 }
 
-// takeFlags gives a machine the flags of the machine whose directory it has, sometimes with another
-// name.
+// takeFlags gives a machine the flags of original, whose directory it has copied. Sometimes it
+// changes the node's name.
 func (h *server) takeFlags(original *server) {
 	r := &h.world.images.random
 	h.listed = original.listed
@@ -141,8 +144,9 @@ func (c *checker) announces(h *server) {
 	}
 }
 
-// retire gives an empty record to each incarnation that a directory announced and then did not
-// become. Such an incarnation has no log, whatever the directory stores from now on.
+// retire is called when the directory r has become a member under the incarnation member. It gives
+// an empty record to every other incarnation that r has announced. Those incarnations have no log,
+// whatever the directory stores from now on.
 func (c *checker) retire(r *record, member string) {
 	for _, earlier := range r.announced {
 		if earlier != member && c.directories[earlier] == r {
@@ -154,9 +158,9 @@ func (c *checker) retire(r *record, member string) {
 	r.announced = nil
 }
 
-// mayBeTakenOver reports whether a member may be dismissed without a request. Another start of its
-// directory or of a copy must have presented itself, and the log must not show that the member has
-// taken part.
+// mayBeTakenOver reports whether the member held may be dismissed without an operator's request,
+// because another start takes over its admission. Another start of its directory or of a copy must
+// have presented itself, and the log must not show that the member has taken part.
 func (c *checker) mayBeTakenOver(f *configuration, held members.Entry) bool {
 	r := c.directories[held.Incarnation]
 	if r == nil || r.origin().starts < 2 {

@@ -1,21 +1,34 @@
-// Package sim runs whole replicas, the code that production runs, against a network, disks and
-// clocks that fail in every way they know, in one thread and in virtual time.
+// Package sim runs whole replicas, the code that production runs, against a simulated network,
+// disks and clocks that fail in many ways. It uses one thread and virtual time.
 //
-// A seed draws everything: the size of the cluster, which classes of faults it suffers and how
-// often, how tiny its limits are, what its clients do. After a safety phase full of faults comes
-// a liveness phase without any, in which the cluster must recover within a bound. All the while
+// The seed determines everything: the size of the cluster, which classes of faults it suffers and
+// how often, how tiny its limits are, and what its clients do. After a safety phase full of faults
+// comes a liveness phase without any, in which the cluster must recover within a bound. Throughout,
 // a checker compares what the nodes do with Figure 3's five properties and with what their disks
-// hold, and an oracle compares every answer and every read with what the log says happened.
+// hold, and an oracle compares every answer and every read with the committed log.
 //
-// The reading order is plan and focus (what a seed draws), world (time and events), host,
-// membership, open, contacts, joining and administer (a node among others), loop, writer and
-// applier (a node without goroutines), clock and flags, network, faults, diskfaults, rot, repair,
-// disks, operators, clients, sessions, keys, waiting, blocking, settle and oracle, truth and what
-// is settled in it, check and configurations, live, trials, slowapply, slowlink, narrow and
-// leaving.
+// Read the files in this order: plan and focus (what a seed draws), world (time and events), host,
+// membership, open and contacts (a node among others), loop, writer and applier (a node without
+// goroutines), clock and flags, network, faults, diskfaults, rot, repair, disks, operators,
+// clients, sessions, keys, waiting, blocking, settle and oracle, truth (the reference model), check
+// and configurations, live, trials, slowapply, slowlink, narrow and leaving.
 //
 // docs/internals/verification.md explains how to run it, and README.md how to read a trace.
 // plan.go lists the faults.
+//
+// # Terms
+//
+//   - To draw a value is to choose it at random, from the seed. The plan holds the values that are
+//     drawn before the run begins. To plan an event is to schedule it in virtual time.
+//   - A machine (type server) is a simulated computer with a data directory, which runs one node.
+//   - A founder is one of the nodes that form the cluster. A joiner is a node that joins it later.
+//   - An operator is a simulated person who administers the cluster, for example its membership.
+//   - A mark counts how often a run reaches an interesting state. Its comment describes that state.
+//     Many seeds together must reach every mark.
+//   - The model (type truth) executes the committed log, and gives the expected answers.
+//   - A trial, in this package, is a directed test near the end of a run. It injects chosen faults
+//     into the healthy cluster, and checks the reaction.
+//   - A scenario (type story) is a scripted run, in place of random faults.
 //
 // # Properties of consensus
 //
@@ -36,14 +49,14 @@
 //   - Equal State: nodes that have applied the same entries have the same state.
 //   - Identity: a member keeps its identity, no two directories become members under one
 //     incarnation, and one cluster forms.
-//   - One List: two nodes that call Bootstrap connect only if their programs have the same list,
-//     and one that has confirmed a list enters no other cluster.
+//   - One List: two nodes that call Bootstrap connect only if their programs have the same list of
+//     founders, and a node that has confirmed a list enters no other cluster.
 //   - Hints Only: a node presents itself at an address of --cluster only after a member has
 //     answered there.
 //   - True Alarm: a node stops because of a peer's messages only if its directory has lost data or
 //     is an older copy.
 //   - Read Quorum: a leader grants a read as soon as a majority of the voters has confirmed its
-//     leadership, and no earlier. A follower's question counts as its confirmation.
+//     leadership, and no earlier. A follower's ReadIndex request counts as its confirmation.
 //   - Check Quorum: a leader without a majority steps down.
 //   - Disk Timeout: a leader whose disk hangs is replaced in time; one with a slow disk stays.
 //   - Apply Timeout: a node whose applier hangs neither keeps nor takes the leadership; if all
@@ -59,8 +72,8 @@
 //   - One Change: membership changes happen one at a time, through joint consensus.
 //   - Enough Left: voters are removed only if the leader is in contact with a majority of the
 //     remaining voters.
-//   - May Leave: once a voter has been let go, by a stop that waits, a removal or a replacement,
-//     the others can commit without it.
+//   - May Leave: once a voter has been let go (a stop that waits has allowed it to end, or its
+//     removal or replacement has begun), the others can commit without it.
 //   - Log Decides: a node uses the latest configuration of its snapshot and log.
 //   - Caught Up First: a learner becomes a voter only when it has nearly the whole log.
 //   - Non-Voters: a member that joined as a non-voter stays one, also when it is replaced or
@@ -101,12 +114,14 @@
 //   - Concurrency Limit: no reserve raises the open leases of a stack above its limit.
 //   - Rate Limit: since a stack's rate was last changed, no half-open period of log time has more
 //     deliveries than the rate. The check counts deliveries, and ignores the token bucket.
-//   - Group Order: the jobs of a group start in the order of their arrival. A job with a
+//   - Group Order: the jobs of a job group start in the order of their arrival. A job with a
 //     concurrency of 1 starts only when all earlier jobs of its group are gone. From cluster
-//     version 15 on, those of a cancelled group's parked jobs that still start are a prefix.
+//     version 15 on, if a group is cancelled, the parked jobs that still start are a prefix of all
+//     its parked jobs.
 //   - Group Bound: a job starts only while its group has fewer leases than its concurrency.
-//   - Group Turn: a group has at most one job in the stack. If it has none, its leases or retries
-//     hold back its first parked job. So No Offer Lost covers the wake-ups of groups too.
+//   - Group Turn: a job group has at most one job in the stack. If it has none, its leases or
+//     retries must be what holds back its first parked job. So No Offer Lost covers the wake-ups of
+//     job groups too.
 //   - Strict Wait: a service's blocking write runs only when it is ready, and no attempt starts in
 //     the last moment of its timeout.
 //   - Equal Draws: a request draws the same random numbers on every node, and no other request

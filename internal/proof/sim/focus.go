@@ -1,8 +1,9 @@
 package sim
 
-// Some states need five or six settings of a plan to agree, which independent draws rarely make
-// them do. So about every second seed has a focus: it keeps only the faults that concern one part
-// of the system, makes them frequent, and sets the limits and clients that let them matter.
+// Some states occur only if five or six settings of a plan fit together, which is rare when each is
+// drawn independently. So about every second seed has a focus. A focus keeps only the faults that
+// concern one part of the system, makes them frequent, and chooses limits and clients under which
+// they have an effect.
 var focuses = []struct {
 	name  string
 	apply func(*plan, *random)
@@ -17,11 +18,11 @@ var focuses = []struct {
 	{"joiners", (*plan).focusOnJoiners},
 }
 
-// focusCycle is a prime, so that each focus meets everything else that follows from a seed's
-// remainders: upgrades, Redis clients, self-repair and the quota.
+// focusCycle is a prime, so that each focus is combined with every other choice that depends on a
+// remainder of the seed: upgrades, Redis clients, self-repair and the quota.
 const focusCycle = 17
 
-// applyFocus gives the plan the focus of a seed, if that has one.
+// applyFocus adjusts the plan to the seed's focus, if the seed has one.
 func (p *plan) applyFocus(r *random, o Options) {
 	turn := o.Seed % focusCycle
 	if turn == 0 || turn%2 == 1 {
@@ -55,7 +56,7 @@ func (p *plan) focusOnWaiting(r *random) {
 	p.setClients(pick(r, 16, 24), 60)
 }
 
-// focusOnMembers lets leaders fail and restart from snapshots in the middle of changes.
+// focusOnMembers lets leaders fail and restart from snapshots in the middle of membership changes.
 func (p *plan) focusOnMembers(r *random) {
 	p.every = faultRates{faultKill: 3 * second, faultIsolate: 3 * second}
 	p.churn, p.moment, p.snapEntries = 1500*ms, 3_000, pick(r, uint64(1), 1, 20)
@@ -84,8 +85,9 @@ func (p *plan) focusOnFullDisks(r *random) {
 	}
 }
 
-// exposeWaste gives stuck and full followers new leaders, and entries that fit into no probe. The
-// network is fast and reliable, so that nothing excuses a repeat.
+// exposeWaste sets up a run for the property Bounded Waste. Followers with a hung applier or a full
+// disk get new leaders often, and the entries are too large for a probe. The network is fast and
+// reliable, so that it gives no reason to send a message again.
 func (p *plan) exposeWaste() {
 	p.every = faultRates{faultFull: 6 * second, faultHang: 20 * second, faultTransfer: second}
 	p.snapEntries = 100_000
@@ -119,7 +121,7 @@ func (p *plan) focusOnReads(r *random) {
 	p.setClients(16, 80)
 }
 
-// focusOnRepairs damages directories, and disconnects their successors.
+// focusOnRepairs damages data directories, and disconnects the directories that replace them.
 func (p *plan) focusOnRepairs(*random) {
 	p.every = faultRates{faultRot: 3 * second, faultVanish: 6 * second, faultKill: 2 * second}
 	p.selfRepair, p.serverMean, p.snapEntries = true, second, 20

@@ -9,23 +9,23 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// In some runs the first nodes have no --cluster. They wait, and their programs call
-// Node.Bootstrap, each with the list in an order of its own, and at first perhaps with a wrong one.
-// Several founders may share an early list, which lacks the last founder or has a former address.
-// One of the nodes on it has the final list from the start. The property Liveness finds founders
-// that have bound themselves to the early one.
+// In some runs the first nodes have no --cluster. They wait, and their programs call Node.Bootstrap
+// with the list of founders. Each program passes the list in its own order, and may pass a wrong
+// list at first. Several founders may share an early list, which lacks the last founder or has its
+// former address. One of the nodes on the early list has the final list from the start. The
+// property Liveness fails if founders have bound themselves to the early list.
 //
-// Two rivals may have a list that overlaps theirs, which release 0.7 has stored. Once the shared
-// node has connected to a founder, it may restart with the rivals' list. The property Identity
-// finds a second cluster.
+// There may also be two rivals: nodes with a list of their own, as release 0.7 has stored it, which
+// shares one node with the founders' list. Once that shared node has connected to a founder, it may
+// restart with the rivals' list. The property Identity fails if a second cluster forms.
 
-// oneList: two nodes without a cluster connect only if their programs have the same list, and a
-// node that has confirmed a list enters no other cluster.
+// oneList is the property that two nodes without a cluster connect only if their programs have the
+// same list of founders, and that a node that has confirmed a list enters no other cluster.
 const oneList = "One List"
 
 var (
 	markListStored    = newMark("list stored")    // by a waiting node
-	markListsDiffer   = newMark("lists differ")   // a node has found that out
+	markListsDiffer   = newMark("lists differ")   // a node has detected the conflict
 	markListWithdrawn = newMark("list withdrawn") // the call has timed out, and the node still waits
 	markEarlyList     = newMark("early list")     // a founder has proposed it
 	markRivalRefused  = newMark("rival refused")  // by the shared node, after a restart
@@ -33,11 +33,11 @@ var (
 
 // founding is the state of the calls of Node.Bootstrap.
 type founding struct {
-	random    random   // its own, so that the other draws of a seed stay as they are
+	random    random   // separate, so that it does not shift the seed's other random draws
 	early     []string // the list of the first calls; nil: there is none
-	rivals    []string // their list; nil: there are none
-	shared    *server  // the founder that is on that list
-	confirmed bool     // it has connected to another founder
+	rivals    []string // the rivals' list; nil: there are no rivals
+	shared    *server  // the founder that is also on the rivals' list
+	confirmed bool     // the shared founder has connected to another founder
 }
 
 // usesBootstrap reports whether the first nodes of a seed call Node.Bootstrap. In these seeds, all
@@ -91,8 +91,8 @@ func (w *world) drawEarlyList(final []string) {
 	}
 }
 
-// inheritList gives a rival, at its first start, the list that release 0.7 has stored. For that
-// release it was enough that the two rivals agreed.
+// inheritList gives a rival, at its first start, the stored list that release 0.7 would have left.
+// That release stored a list as soon as the two rivals agreed on it.
 func (h *server) inheritList(id *storage.Identity) {
 	if !h.isRival() || !h.callsBootstrap() || id.Peers != nil {
 		return
@@ -110,8 +110,8 @@ func addressesOf(machines []*server) (addresses []string) {
 	return addresses
 }
 
-// callsBootstrap reports whether a machine's program calls Node.Bootstrap at this start. It does so
-// for its first directory.
+// callsBootstrap reports whether a machine's program calls Node.Bootstrap at this start. Only a
+// machine that still has its first data directory, and no cluster, does so.
 func (h *server) callsBootstrap() bool {
 	r := h.record
 	return h.founders != nil && r.cluster == "" && !r.repaired && h.disks.shelf == nil &&
@@ -120,7 +120,8 @@ func (h *server) callsBootstrap() bool {
 
 func (h *server) isRival() bool { return h.founders != nil && h.index >= h.world.plan.nodes }
 
-// addFounding makes the node of such a program a waiting node.
+// addFounding configures the node as a waiting node without --cluster, if its program calls
+// Node.Bootstrap.
 func (h *server) addFounding(c *membership.Config) {
 	if h.callsBootstrap() {
 		c.Cluster = nil
@@ -151,7 +152,8 @@ func (h *server) callBootstrap() {
 	})
 }
 
-// drawList returns the list of one call, and whether a founder has taken it from the rivals.
+// drawList returns the list for one call of Node.Bootstrap. isRival reports that the shared founder
+// is passing the rivals' list instead of its own.
 func (h *server) drawList() (list []string, isRival bool) {
 	w, x := h.world, &h.world.founding
 	list = slices.Clone(h.founders)
@@ -169,8 +171,8 @@ func (h *server) drawList() (list []string, isRival bool) {
 	return slices.Concat(list[at:], list[:at]), false
 }
 
-// checkLists checks a connection that a node has accepted. If that is the shared node's first, the
-// node may crash soon.
+// checkLists checks the property One List for a connection that a node has accepted. If this is the
+// shared founder's first connection to another founder, checkLists may kill the shared founder.
 func (w *world) checkLists(c *conn) {
 	x := &w.founding
 	if !c.from.callsBootstrap() || !c.to.callsBootstrap() {

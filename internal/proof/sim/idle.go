@@ -6,17 +6,18 @@ import (
 )
 
 // idleTicks is the property that a tick has no effect if the host has allowed skipping it. Real
-// nodes skip such ticks. In half of the seeds, simulated nodes run them, and so find a timer that
-// host.Host.IdleTicks omits. In the others they skip them too (skipping.go).
+// nodes skip such ticks. In half of the seeds, simulated nodes run them, which exposes any timer
+// that host.Host.IdleTicks overlooks. In the other half they skip them as real nodes do
+// (skipping.go).
 const idleTicks = "Idle Ticks"
 
-// idleness is the last result of host.Host.IdleTicks, less the ticks since.
+// idleness is the last result of host.Host.IdleTicks, minus the ticks that have passed since.
 type idleness struct {
 	ticks int
 	until uint64
 }
 
-// take reports whether the next tick may be skipped if it comes at a time, and if so counts it.
+// take reports whether a tick at the time at may be skipped, and if so deducts it from i.ticks.
 func (i *idleness) take(at uint64) bool {
 	if i.ticks == 0 || at >= i.until {
 		return false
@@ -32,20 +33,23 @@ func hasInputs(e *host.Events) bool {
 	return inputs > 0 || e.Persisted > 0 || e.Drain || e.Space != api.SpaceEnough
 }
 
-// takeIdleTick reports whether a turn has only a tick that a real node would skip.
+// takeIdleTick reports whether the only event of a loop turn is a tick that a real node would skip.
+// If so, it deducts that tick from h.idle.
 func (h *server) takeIdleTick(now uint64, e *host.Events) bool {
 	return e.Ticked && e.SkippedTicks == 0 && !hasInputs(e) && h.idle.take(now)
 }
 
-// updateIdleness follows a turn that a real node would run. As there, idleness begins at a tick.
+// updateIdleness refreshes h.idle after a loop turn that a real node would also run. As on a real
+// node, an idle period can begin only at a tick.
 func (h *server) updateIdleness(ticked bool) {
 	if ticked || h.idle.ticks > 0 {
 		h.idle.ticks, h.idle.until = h.node.IdleTicks()
 	}
 }
 
-// carryOutIdle is carryOut for a tick that a real node would skip. Only an entry that corrects the
-// log's wall clock may result, because no timer can foresee a change of the node's clock.
+// carryOutIdle replaces carryOut at a tick that a real node would skip, and fails the run because
+// the tick has effects. An entry that corrects the log's wall clock is allowed, because no timer
+// can predict a change of the node's clock.
 func (h *server) carryOutIdle(fx *host.Effects) {
 	if h.idle != (idleness{}) && !correctsWallClock(fx) {
 		h.fail(idleTicks, "has effects at a tick that it may skip: %+v", *fx)

@@ -10,9 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// jobs is a service with two queues of numbered jobs. A command or query is a verb and a queue: 'a'
-// adds up to three jobs, 't' takes the oldest and 'p' reads it, and both block while there is none.
-// It makes no offers.
+// jobs is a service with two queues of numbered jobs. A command or query is two bytes, a verb and a
+// queue. 'a' adds up to three jobs, 't' takes the oldest job, and 'p' reads it. 't' and 'p' block
+// while the queue is empty. The service emits no offers (wake-ups for waiting requests).
 type jobs struct{ Added, Taken [2]int }
 
 func (j *jobs) Traits() statemachine.Traits {

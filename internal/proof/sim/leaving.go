@@ -10,24 +10,27 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// In this trial one follower has a handicap, and then another voter is stopped, removed or
-// replaced. The handicap ends after a while, unless that voter has been let go before. No other
-// fault comes, and none of the exceptions of a stop applies. So once the voter is let go, the
-// others must be fit to commit, and must then do so without it.
+// In this trial one follower gets a handicap, such as a full disk. Then another voter, the leaver,
+// is stopped, removed or replaced. The leaver is "let go" when its node allows the stop to proceed,
+// or when a leader begins the removal or replacement.
+//
+// The handicap ends after a while, unless the leaver has been let go before that. No other fault
+// occurs, and none of the exceptions applies under which a node stops without waiting. So once the
+// leaver is let go, the others must be fit to commit, and must then commit without it.
 
 // mayLeave is the property of the trial.
 const mayLeave = "May Leave"
 
 const (
-	noticeTime    = 1500 * ms   // in which a leader notices a handicap, by a clock at half the speed
-	handicapTime  = 2 * second  // for which it lasts after the request
-	leaveWithin   = 30 * second // after its end, the voter is let go
-	commitsWithin = 15 * second // the others commit without that voter
+	noticeTime    = 1500 * ms   // for a leader to notice a handicap, at half clock speed
+	handicapTime  = 2 * second  // how long the handicap lasts after the request to leave
+	leaveWithin   = 30 * second // limit from the handicap's end until the leaver is let go
+	commitsWithin = 15 * second // limit for the others to commit without the leaver
 )
 
 var (
 	markLeftBeside = newMark("left beside fault") // the others sufficed in spite of the handicap
-	markLeftAfter  = newMark("left after fault")  // the voter had to wait for its end
+	markLeftAfter  = newMark("left after fault")  // the leaver had to wait for the handicap's end
 )
 
 type handicap uint8
@@ -37,8 +40,8 @@ const (
 	handicapIsolated
 	handicapSlowDisk
 	handicapFullDisk
-	handicapReplay   // it has restarted, and applies its log slowly
-	handicapStopping // it was let go, and is slow to end
+	handicapReplay   // the node has restarted, and applies its log slowly
+	handicapStopping // the node was allowed to stop, and is slow to exit
 	handicapParted   // no follower reaches another
 	handicapCount
 )
@@ -53,24 +56,24 @@ type leavingStep uint8
 const (
 	leavingOff      leavingStep = iota
 	leavingPrepared             // the handicap has begun
-	leavingAsked                // the voter is to go
-	leavingGone                 // it was let go
+	leavingAsked                // the leaver has been asked to leave
+	leavingGone                 // the leaver was let go
 )
 
 type leavingTrial struct {
 	step     leavingStep
-	began    int64 // of the step
+	began    int64 // when the step began
 	random   random
 	handicap handicap
 	isCured  bool
 
 	weak, leaver *server
-	op           api.AdminOp     // that dismisses the leaver; "": it stops
-	reply        *api.AdminReply // to the last such request
+	op           api.AdminOp     // removes or replaces the leaver; "": the leaver is stopped
+	reply        *api.AdminReply // the reply to the last request with op
 
-	replayGoal raft.Index // what weak must apply again
-	signalled  raft.Index // what was committed when the leaver was asked to stop
-	goal       int        // of committed entries, after it has gone
+	replayGoal raft.Index // the index up to which weak must apply its log again
+	signalled  raft.Index // the commit index when the leaver was asked to stop
+	goal       int        // the commit index to reach after the leaver was let go
 }
 
 // leavingOver advances the trial, and reports whether it has ended.
@@ -106,8 +109,8 @@ func (w *world) leavingOver() bool {
 	return false
 }
 
-// fitForLeavingTrial reports whether all members are healthy voters. With stale DNS entries, some
-// could not find each other after a restart.
+// fitForLeavingTrial reports whether all members are healthy voters, and none has a stale DNS
+// entry. With stale entries, some members could not find each other after a restart.
 func (w *world) fitForLeavingTrial() bool {
 	isStopping := func(h *server) bool { return h.stopping != stopping{} }
 	return w.fitForNarrowTrial() && len(w.moving.stale) == 0 &&
@@ -202,7 +205,8 @@ func (t *leavingTrial) requestDismissal() {
 	t.reply = t.leaver.asked(q, uint64(leaveWithin/ms))
 }
 
-// awaitLeaving looks whether some leader has begun the dismissal, and ends the handicap in time.
+// awaitLeaving checks whether a leader has begun to remove or replace the leaver, and ends the
+// handicap after handicapTime. took is the time since the request to leave.
 func (w *world) awaitLeaving(took int64) {
 	t := &w.leaving
 	if l := w.leader(); t.op != "" && l != nil {
@@ -253,7 +257,7 @@ func (w *world) onLetGo() {
 	w.reachIf(!t.isCured, markLeftBeside)
 	t.step = leavingGone
 	t.began = w.now
-	t.goal = len(w.check.committed) + 3 // beyond a change of the members, or an election
+	t.goal = len(w.check.committed) + 3 // more than a membership change or an election commits
 	t.weak.slow = 0                     // a slow disk may lose every election, without being unfit
 }
 

@@ -1,19 +1,20 @@
 package sim
 
-// The properties of the limits of a stack. Each reply of a node must equal that of the model, so
-// these checks of the model's history find the mistakes that the model shares with the store.
+// The properties of the limits of a stack. Each reply of a node must equal the model's reply, but
+// that cannot expose a mistake that the model shares with the store. These checks of the model's
+// record of past deliveries can.
 const (
 	concurrencyLimit = "Concurrency Limit"
 	rateLimit        = "Rate Limit"
 )
 
 var (
-	markLimitSleeps = newMark("asleep at limit") // a reserve was, although the stack had items
+	markLimitSleeps = newMark("asleep at limit") // a reserve slept although the stack had items
 	markLimitShared = newMark("both at limit")   // pops and reserves were blocked on a limited stack
 )
 
-// hasLimits reports whether the clients of a seed limit their stacks. Three seeds in eleven do, so
-// that reserves stay unhindered in the others.
+// hasLimits reports whether the clients of a seed set limits on their stacks. Only three seeds in
+// eleven do, so that no limit holds back the reserves in the other seeds.
 func hasLimits(seed uint64) bool { return seed%11%4 == 2 }
 
 // addLimits lets clients set limits.
@@ -22,8 +23,8 @@ func (p *plan) addLimits() {
 	p.addWorkers()
 }
 
-// addWorkers ensures that enough clients write, and wait for one stack, to reach its limits and to
-// fill its groups. It leaves a plan with a focus as it is.
+// addWorkers ensures that enough clients write to one stack, and wait for its items, to reach the
+// stack's limits and to fill its job groups. It does not change a plan that has a focus.
 func (p *plan) addWorkers() {
 	if p.focus == "" {
 		p.waits = max(p.waits, 300_000)
@@ -32,9 +33,9 @@ func (p *plan) addWorkers() {
 	}
 }
 
-// planRollingUpgrade restarts the machines that have the last release with the new one, in the
-// second quarter of the faults. Random restarts seldom end an upgrade in time for any limit or
-// group.
+// planRollingUpgrade schedules an upgrade of each machine that runs the older release
+// plan.lastRelease, for the second quarter of the safety phase. Random restarts seldom complete an
+// upgrade early enough for clients to use limits or job groups.
 func (w *world) planRollingUpgrade() {
 	if !w.plan.limits && !w.plan.jobGroups {
 		return

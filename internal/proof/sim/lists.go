@@ -2,24 +2,25 @@ package sim
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// In a quarter of the seeds, clients also send lists of commands, as Log.ProposeBatch does. Only a
-// Log takes them in a real cluster. Here the store executes them, so that the model checks the
-// order, the op and the reply of each command.
+// In a quarter of the seeds, clients also send lists of commands, as Log.ProposeBatch does. In a
+// real cluster only a Log accepts such lists. Here the store executes them, so that the model
+// checks the order, the op and the reply of each command.
 
 var (
 	markList         = newMark("list executed")
 	markListReplayed = newMark("list replayed") // the log has it twice
-	markListRefused  = newMark("list refused")  // it was malformed, or came before its version
+	markListRefused  = newMark("list refused")  // malformed, or the cluster version was too low
 )
 
-// sendsLists reports whether clients send lists. A store with a quota may refuse a command, which
-// the machine of a list must not.
+// sendsLists reports whether clients send lists. They send none to a store with a quota, which may
+// refuse a command: a state machine that executes lists must never refuse one.
 func (w *world) sendsLists() bool {
 	return w.Options.Seed%4 == 1 && w.story == nil && w.Options.Application == nil &&
 		!w.hasQuota() && !w.plan.stacksOnly
 }
 
-// drawList turns some writes into lists. A few are cut off in their last command.
+// drawList turns some writes into lists of commands. It makes a few of the lists malformed, by
+// cutting off their last byte.
 func (c *clients) drawList(op *operation) {
 	w, r := c.world, &c.random
 	if !w.sendsLists() || op.redis || op.waits || r.below(6) > 0 {
@@ -36,7 +37,7 @@ func (c *clients) drawList(op *operation) {
 	}
 }
 
-// markLists records how a list has fared in the log.
+// markLists counts the mark for a list's outcome in the log.
 func (t *truth) markLists(r *api.Request, result *api.Result) {
 	switch {
 	case r.Kind != api.CommandList:

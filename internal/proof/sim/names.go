@@ -12,28 +12,31 @@ import (
 )
 
 const (
-	// uniqueNames: a name has one owner, none has one before cluster version 7, and a node without an
-	// ID gets that of its name.
+	// uniqueNames is the property that a name has one owner, that no name is recorded before cluster
+	// version 7, and that a node without an ID gets the ID that belongs to its name.
 	uniqueNames = "Names"
-	// addedFirst: a waiting node is admitted only at an operator's request, or under a vacant ID.
+	// addedFirst is the property that a waiting node is admitted only at an operator's request, or
+	// under a vacant ID.
 	addedFirst = "Added First"
 )
 
 var (
-	markNameRegistered = newMark("name registered")  // that of a member
+	markNameRegistered = newMark("name registered")  // the name of an existing member
 	markNameReused     = newMark("name reused")      // after its owner was removed
-	markIDAssigned     = newMark("ID assigned")      // an unused one
-	markIDInherited    = newMark("ID inherited")     // by the name of a replaced member
+	markIDAssigned     = newMark("ID assigned")      // a node without an ID got an unused ID
+	markIDInherited    = newMark("ID inherited")     // a node got a replaced member's ID by its name
 	markWaitingAdded   = newMark("waiting added")    // by an operator
 	markWaitingFound   = newMark("waiting replaced") // the members dialed its vacant ID
 )
 
 // naming has the flags by which a machine identifies itself, and enters a cluster.
 type naming struct {
-	name      string // --name
-	withoutID bool   // it has no --id; server.id is then that of its directory, or of the one before
+	name string // --name
+	// withoutID means that the machine has no --id. server.id is then the ID of its data directory, or
+	// of its previous one.
+	withoutID bool
 	waits     bool   // --join without --cluster
-	random    random // its own, so that the other draws of a seed stay as they are
+	random    random // separate, so that it does not shift the seed's other random draws
 }
 
 // hasNames reports whether a run has names and waiting nodes. Three seeds of five do.
@@ -41,8 +44,9 @@ func (w *world) hasNames() bool {
 	return w.story == nil && w.Options.Scenario == "" && w.Options.Seed%5 < 3
 }
 
-// drawNaming draws the flags of a new machine. A machine that replaces another usually takes its
-// name, and some other machines take a removed or any machine's.
+// drawNaming draws the naming flags of a new machine. A machine that replaces another usually takes
+// that machine's name. Some other machines take the name of a removed machine, or of any earlier
+// machine.
 func (h *server) drawNaming() {
 	w, n := h.world, &h.naming
 	if !w.hasNames() {
@@ -75,8 +79,8 @@ func (h *server) drawNaming() {
 	}
 }
 
-// redrawNaming usually lets a named machine that was wiped wait without an ID, sometimes under
-// another name. The members still dial its address.
+// redrawNaming changes the flags of a named machine that was wiped. Usually the machine becomes a
+// waiting node without an ID, sometimes under another name. The members still dial its address.
 func (h *server) redrawNaming() {
 	w, n := h.world, &h.naming
 	if n.name == "" || w.plan.churn == 0 || w.truth.Version < api.NamesSince ||
@@ -165,7 +169,8 @@ func (o *operators) replaceNamed(r *random) {
 	})
 }
 
-// ownersOf returns the newest entry of each member and each vacant ID, by its name.
+// ownersOf maps each name to its owner: the newest roster entry of a member or of a vacant ID.
+// duplicate is a name that has two owners, or "".
 func ownersOf(f *configuration) (owners map[string]members.Entry, duplicate string) {
 	newest := map[uint64]members.Entry{}
 	for _, e := range f.Roster {
@@ -185,7 +190,7 @@ func ownersOf(f *configuration) (owners map[string]members.Entry, duplicate stri
 	return owners, duplicate
 }
 
-// checkNames checks a configuration that a leader appends.
+// checkNames checks the names and the admissions in a configuration that a leader appends.
 func (c *checker) checkNames(leader *server, f *configuration) {
 	w, before := c.world, c.inForce(&leader.record.handed)
 	owners, duplicate := ownersOf(f)
@@ -228,7 +233,7 @@ func (c *checker) checkAdmission(leader, h *server, before *configuration, e mem
 	if vacant && w.truth.Version < api.NamesSince {
 		name = "" // an operator has given it the ID, and it registers its name after the upgrade
 	}
-	// The member may be renamed by the same entry, but a vacant ID is not.
+	// The same log entry may rename a member that owned the name, but not a vacant ID.
 	if e.Name != name || reserved && former.Incarnation == "" && former.Node != e.Node {
 		leader.fail(uniqueNames, "admits %s as n%d with the name %q; the name's owner was %+v", n.name,
 			e.Node, e.Name, former)
@@ -240,7 +245,7 @@ func (c *checker) checkAdmission(leader, h *server, before *configuration, e mem
 	}), markNameReused)
 }
 
-// isExpected reports whether a waiting machine has the address of a vacant ID, and its name.
+// isExpected reports whether a waiting machine has both the address and the name of a vacant ID.
 func (w *world) isExpected(h *server, f *configuration) bool {
 	owners, _ := ownersOf(f)
 	vacancy, owned := owners[h.naming.name]
@@ -249,8 +254,9 @@ func (w *world) isExpected(h *server, f *configuration) bool {
 		(h.naming.withoutID || vacancy.Node == uint64(h.id))
 }
 
-// namesSettled reports whether each member has its name, unless another has it, and whether each
-// machine is a member that can become one by its name alone.
+// namesSettled reports whether two conditions hold. Each member's name is registered, to that
+// member or to another owner. And each machine that can become a member by its name alone has done
+// so.
 func (w *world) namesSettled(f *configuration) bool {
 	if w.truth.Version < api.NamesSince {
 		return true

@@ -52,13 +52,14 @@ type narratedRequest struct {
 	op       int // index into clients.ops
 	verb     string
 	text     string  // such as "push 10", with the quotes
-	value    string  // that it pushes or proposes
+	value    string  // the value that it pushes or proposes
 	via      *server // the node that received its latest attempt
 	places   int     // how many of its log entries have been looked at
 	answered bool
 }
 
-// beforeStep is called before each attempt at a step, so also after each event while a step waits.
+// beforeStep is called before each attempt at a step of the scenario. A step that waits is
+// attempted again after each event.
 func (n *narrator) beforeStep(l *line) {
 	if n == nil {
 		return
@@ -127,7 +128,8 @@ func stateOf(h *server) narratedNode {
 	return narratedNode{up: h.up}
 }
 
-// observe reports what has changed since its last call. down is the verb for a node that went down.
+// observe narrates what has changed since its last call. down is the verb for a node that went
+// down, such as "crashes".
 func (n *narrator) observe(down string) {
 	for _, h := range n.world.hosts {
 		was, isKnown := n.nodes[h]

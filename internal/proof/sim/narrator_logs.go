@@ -19,7 +19,7 @@ type narratedEntry struct {
 	offset int    // of the request in that batch
 
 	request   *narratedRequest
-	holders   []*server // whose disks had it when that was last reported
+	holders   []*server // the nodes whose disks had the entry at the last report
 	committed bool
 	applied   bool
 }
@@ -126,8 +126,8 @@ func (n *narrator) reportSkippedEntries() {
 	}
 }
 
-// reportDisks reports which disks have gained or lost an uncommitted entry. It is called only
-// before other news, so that the writes of several nodes share a sentence.
+// reportDisks reports which disks have gained or lost an uncommitted entry. It is called only just
+// before something else is narrated, so that the writes of several nodes share a sentence.
 func (n *narrator) reportDisks() {
 	for _, e := range n.entries {
 		if n.isCommitted(e) {
@@ -158,7 +158,8 @@ func (n *narrator) reportDisks() {
 	}
 }
 
-// reportUnsafeEntries reports entries that a majority stores and a later leader could overwrite.
+// reportUnsafeEntries reports entries that a majority stores, but that a later leader could still
+// overwrite.
 func (n *narrator) reportUnsafeEntries() {
 	check := &n.world.check
 	for _, e := range n.entries {

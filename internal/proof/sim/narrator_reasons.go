@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The rules behind the events of a story. Each follows the first event to which it applies.
+// These sentences state the rules behind the events of a narration. Each is printed once, after the
+// first event to which it applies.
 const (
 	ruleElection = "A candidate needs the votes of a majority of the voters, and its own vote " +
 		"counts (§5.2)."
@@ -37,7 +38,7 @@ const (
 		"leader then commits a configuration in which it votes (thesis §4.2.1)."
 )
 
-// explain adds a rule, unless the story already has it.
+// explain adds the sentence of a rule to the narration, unless it is already there.
 func (n *narrator) explain(rule string) {
 	if !slices.Contains(n.explained, rule) {
 		n.explained = append(n.explained, rule)
@@ -45,8 +46,8 @@ func (n *narrator) explain(rule string) {
 	}
 }
 
-// onDecision notes the decisions of Raft that explain a later sentence. An engine without a trace
-// makes no such calls, and its story then omits these reasons.
+// onDecision records Raft's decisions, so that a later sentence can give them as its reason. An
+// engine without a trace never calls it, and the narration then omits these reasons.
 func (n *narrator) onDecision(h *server, e raft.Event) {
 	if e.Kind != raft.EventDecided || len(n.parts) == 0 {
 		return

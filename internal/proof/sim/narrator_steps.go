@@ -113,7 +113,8 @@ func (n *narrator) reportRetry(op int) {
 	}
 }
 
-// reportWait reports the disks after a wait, and the conditions that observe does not follow.
+// reportWait narrates a completed wait or expect step: the changes on the disks, and the step's
+// condition if observe does not track it.
 func (n *narrator) reportWait(l *line) {
 	n.reportLinks()
 	n.reportDisks()

@@ -8,27 +8,31 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Simulated entries are small. So this trial declares some entries and batches large, and every
-// copy of one occupies its connection for several election timeouts. Nothing else fails meanwhile,
-// except that one connection of the leader breaks in some runs. Afterwards, the leader's links drop
-// all entries, and carry everything else.
+// This trial simulates links of low bandwidth. Simulated entries are small, so the trial declares
+// some entries and batches large, and every copy of a large one occupies its connection for several
+// election timeouts. Nothing else fails meanwhile, except that one connection of the leader breaks
+// in some runs. In a second step, the leader's links drop all entries, and carry everything else.
 
 // narrowLink is the property of the trial.
 const narrowLink = "Narrow Link"
 
 const (
-	largeTime    = 1500 * ms // for which a large entry or batch occupies its connection
-	largeEntries = 2         // the first entries of the trial are large, and each node's first batch
+	largeTime    = 1500 * ms // how long a large entry or batch occupies its connection
+	largeEntries = 2         // how many entries are large; so is each node's first batch
 
-	maxRoundGap   = second     // between the answers to a follower's rounds of reads
-	narrowTime    = 4 * second // the least time of the first step, and the most without any entry
-	replaceWithin = 6 * second // a leader whose entries are dropped, by a clock at half the speed
+	maxRoundGap = second // longest gap between answers to a follower's ReadIndex rounds
+	// narrowTime is the minimum duration of the first step. It is also how long the second step waits
+	// for an entry to drop.
+	narrowTime = 4 * second
+	// replaceWithin is the time in which a leader whose entries are dropped must be replaced. It
+	// allows for a clock at half speed.
+	replaceWithin = 6 * second
 )
 
 var (
 	markLargeEntry     = newMark("large entry")     // it takes longer than an election timeout
 	markLargeBatch     = newMark("large batch")     // likewise, on its way to the leader
-	markLargeProbe     = newMark("large probe")     // the connection has broken in a large entry
+	markLargeProbe     = newMark("large probe")     // a connection broke during a large entry
 	markEntriesDropped = newMark("entries dropped") // and their leader was replaced
 )
 
@@ -42,25 +46,25 @@ const (
 
 type narrowTrial struct {
 	step      narrowStep
-	began     int64 // of the step
+	began     int64 // when the step began
 	leader    *server
 	term      raft.Term
-	elections int        // so far
-	first     raft.Index // of the large entries
+	elections int        // world.elections when the trial began
+	first     raft.Index // the index of the first large entry
 	droppedAt int64      // when the first entry was dropped; 0: none was
 	peers     [hostsMax]narrowPeer
 }
 
-// narrowPeer is what the trial notes about one follower.
+// narrowPeer holds the trial's records about one follower.
 type narrowPeer struct {
-	answeredAt int64 // when it last got the answer to a round of reads
+	answeredAt int64 // when it last got the answer to a ReadIndex round
 
-	copies    [largeEntries]int // of each large entry that were sent to it
+	copies    [largeEntries]int // how often each large entry was sent to it
 	isProbed  bool              // its connection has broken
 	batch     uint64            // the number of its large batch; 0: it has sent none
 	mayResend bool              // one of its batches was refused, or lost before the trial
 
-	watch    wire.EntryWatch // of its entry connection from the leader
+	watch    wire.EntryWatch // watches its entry connection from the leader
 	bulkSent uint64
 }
 
@@ -143,7 +147,8 @@ func (w *world) breakInLargeEntry() {
 	}
 }
 
-// checkNarrow checks that the leader stays, and answers rounds of reads.
+// checkNarrow checks that the leader keeps its term, and keeps answering each follower's ReadIndex
+// rounds.
 func (w *world) checkNarrow() {
 	t := &w.narrow
 	for _, h := range w.machinesOf(w.check.latest()) {
@@ -158,7 +163,8 @@ func (w *world) checkNarrow() {
 	}
 }
 
-// droppingOver looks for another leader.
+// droppingOver reports whether the second step has ended: another leader has committed an entry, or
+// there was no entry to drop. It fails the run if the leader is not replaced in time.
 func (w *world) droppingOver() bool {
 	t, l := &w.narrow, w.leader()
 	switch {
@@ -175,7 +181,8 @@ func (w *world) droppingOver() bool {
 	return false
 }
 
-// sayNarrow is like say, during the trial.
+// sayNarrow sends a message during the trial, in place of say. It delays large messages in the
+// first step, and drops the messages on the leader's entry connections in the second.
 func (w *world) sayNarrow(p packet, m wire.Message) {
 	t, from, to := &w.narrow, p.conn.from, p.conn.to
 	on, arrives := p.lane(), p.arrives
@@ -197,9 +204,9 @@ func (w *world) sayNarrow(p packet, m wire.Message) {
 	w.sendAfter(max(0, on.free-w.now), on, from, to, arrives)
 }
 
-// arrivesFromLeader is the receiver's side of a link, as package transport has it. tally is how
-// many messages had been sent on the entry connection. A message that the receiver holds back is
-// lost.
+// arrivesFromLeader delivers a message from the leader, as the receiver in package transport does.
+// tally is how many messages the leader had sent on the entry connection by then. Where the real
+// receiver would hold a message back, this one drops it.
 func (w *world) arrivesFromLeader(p packet, m wire.Message, tally uint64) {
 	t, to := &w.narrow, p.conn.to
 	if t.step == narrowOff {
@@ -224,8 +231,8 @@ func (w *world) arrivesFromLeader(p packet, m wire.Message, tally uint64) {
 	p.arrives()
 }
 
-// countLarge reports whether a message has a large entry or batch, and checks that this was not
-// sent before.
+// countLarge reports whether a message carries a large entry or batch. It fails the run if that
+// entry or batch is sent again without reason.
 func (w *world) countLarge(from, to *server, m wire.Message) bool {
 	if m.Raft != nil {
 		a, _ := m.Raft.Body.(raft.AppendEntries)

@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// nonVoters: a member is a non-voter exactly if it, or a directory before it, has joined as one,
-// and no operator has promoted it. There is none before cluster version 7.
+// nonVoters is the property that a member is a non-voter exactly if it joined as one, with this or
+// an earlier data directory, and no operator has promoted it. There are no non-voters before
+// cluster version 7.
 const nonVoters = "Non-Voters"
 
 var (
@@ -21,15 +22,16 @@ var (
 	markNonVoterReplaced = newMark("non-voter replaced") // or repaired
 )
 
-// role is what the model knows of a node ID, over all of its directories.
+// role is the checker's record of a node ID's role, across all data directories with that ID.
 type role struct {
 	nonVoter bool
-	promoted bool // it was a non-voter
+	promoted bool // it was a non-voter, and is now a voter
 	asked    bool // an operator has asked to promote it
 }
 
-// drawNonVoter returns whether a start has --non-voter. Half of the machines that come after the
-// founders join with it. A member gets it at random, which must not change its role.
+// drawNonVoter reports whether this start has --non-voter. Half of the machines that come after the
+// founders join with that flag. An existing member gets it at random, which must not change its
+// role.
 func (h *server) drawNonVoter(opened storage.Startup) bool {
 	w := h.world
 	if w.story != nil {
@@ -48,7 +50,8 @@ func (h *server) drawNonVoter(opened storage.Startup) bool {
 	return h.record.nonVoter
 }
 
-// checkRoles updates the model with a configuration that is newly committed, and compares the two.
+// checkRoles updates the expected roles for the newly committed configuration now, and checks that
+// its roster agrees with them.
 func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 	w := c.world
 	for _, id := range now.All() {
@@ -77,8 +80,8 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 	}
 }
 
-// challengeRole soon promotes, replaces or damages a member whose role has just been set. Among all
-// members and faults, chance alone would seldom pick that one.
+// challengeRole may soon promote, replace or damage a member whose role has just been set. The
+// random faults, which choose among all members, would seldom hit this member.
 func (w *world) challengeRole(id raft.NodeID) {
 	if w.story != nil {
 		return
@@ -103,8 +106,9 @@ func (w *world) challengeRole(id raft.NodeID) {
 	})
 }
 
-// checkNonVoterVersion checks a configuration that a leader appends. The leader has applied the
-// version if the configuration adds a non-voter, so the model has it too.
+// checkNonVoterVersion checks that a configuration which a leader appends has no non-voter or
+// confirmation too early. A leader that adds a non-voter has applied the entry that raised the
+// cluster version, so the model has applied that entry too.
 func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
 	for _, e := range f.Roster {
 		if e.NonVoter && c.world.truth.Version < api.NonVotersSince {

@@ -7,7 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Observer receives what a recording needs besides the consensus. It must not change anything.
+// Observer receives the events that a recording of a run needs besides Raft's own: changes of
+// state, and replies. It must not change anything.
 type Observer interface {
 	// Applied is called when a node has loaded or changed its state.
 	Applied(node uint64, s *statemachine.State)

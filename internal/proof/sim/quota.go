@@ -3,7 +3,7 @@ package sim
 import "github.com/drystone-store/drystone/internal/core/api"
 
 // hasQuota reports whether the cluster has a small max_data_bytes, and its nodes compare their
-// states often. It takes no random number, so the other seeds run as they would without it.
+// states often. It draws no random number, so it does not affect the runs of other seeds.
 func (w *world) hasQuota() bool {
 	return w.story == nil && w.Options.Application == nil && w.Options.Seed%7 == 6
 }
@@ -17,7 +17,8 @@ func (h *server) firstSettings() api.Settings {
 	return s
 }
 
-// compareMs is how often the nodes compare their states. They must never find a difference.
+// compareMs returns the interval at which the nodes compare their states, or 0 in a run without a
+// quota. They must never find a difference.
 func (w *world) compareMs() uint64 {
 	if w.hasQuota() {
 		return 1000
@@ -25,6 +26,7 @@ func (w *world) compareMs() uint64 {
 	return 0
 }
 
-// progress counts the requests that the cluster has decided. A refusal for the quota is one: it
-// takes a committed entry, and the model checks it. Decisions alone can fill the quota for good.
+// progress returns the number of requests that were acknowledged or refused for the quota. Such a
+// refusal counts, because it takes a committed entry and the model checks it. Also, the values of
+// "decide" requests alone can fill the quota permanently.
 func (c *clients) progress() int { return c.acked + c.overQuota }

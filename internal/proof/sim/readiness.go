@@ -8,8 +8,9 @@ import (
 // maxWatched bounds the commands whose readiness the model computes after each entry.
 const maxWatched = 64
 
-// readiness is the model's history of one blocking command or query of an Application. The model's
-// copy of the application has only the newest state, and nodes lag behind it.
+// readiness records, for each log entry, whether one blocking command or query of an Application
+// was ready after that entry. This readiness history is needed because nodes lag behind the model,
+// whose copy of the application has only the newest state.
 type readiness struct {
 	command []byte
 	from    uint64 // the index of the entry that ready[0] is for
@@ -20,8 +21,8 @@ type readiness struct {
 	forwardedAt uint64
 }
 
-// watch begins the history of a command, unless it has one. The command that was requested least
-// recently may lose its history.
+// watch starts the readiness history of a command, unless it has one. Beyond maxWatched commands,
+// it drops the history of the command that was requested least recently.
 func (t *truth) watch(command []byte) {
 	r := t.historyOf(command)
 	if r == nil {
@@ -35,12 +36,12 @@ func (t *truth) watch(command []byte) {
 	}
 }
 
-// extend adds the model's newest state to a history.
+// extend appends to r whether its command is ready in the model's newest state.
 func (t *truth) extend(r *readiness) {
 	r.ready = append(r.ready, !t.application.Traits().MustWait(r.command))
 }
 
-// historyOf returns the history of a command, or nil if it has none.
+// historyOf returns the readiness history of a command, or nil if it has none.
 func (t *truth) historyOf(command []byte) *readiness {
 	for _, r := range t.watched {
 		if bytes.Equal(r.command, command) {
@@ -50,7 +51,8 @@ func (t *truth) historyOf(command []byte) *readiness {
 	return nil
 }
 
-// readyAt reports whether a command was ready after the entry at index, if the model knows that.
+// readyAt reports whether a command was ready after the entry at index. known is false if the model
+// has no record for that entry.
 func (t *truth) readyAt(command []byte, index uint64) (ready, known bool) {
 	if r := t.historyOf(command); r != nil && r.from <= index && index <= t.Index {
 		return r.ready[index-r.from], true

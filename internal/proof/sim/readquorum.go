@@ -12,11 +12,12 @@ import (
 // confirmed its leadership (thesis §6.4). A wrong quorum rarely shows as a stale read, which also
 // needs a second leader at that moment.
 //
-// Rounds are checked only on the native engine, because etcd's heartbeats do not carry the ID of a
-// read. Answers without a round are checked on both.
+// Reads that a round of heartbeats confirms are checked only on the native engine, because etcd's
+// heartbeats do not carry the ID of a read. Reads that the leader answers without a round are
+// checked on both engines.
 const readQuorum = "Read Quorum"
 
-var markAskConfirmed = newMark("read without round") // the asker and the leader are a quorum
+var markAskConfirmed = newMark("read without round") // requester and leader form a quorum
 
 // pendingReads are the reads that a leader has accepted in a term and not granted, oldest first.
 type pendingReads struct {
@@ -27,7 +28,7 @@ type pendingReads struct {
 type pendingRead struct {
 	id        uint64
 	confirmed []raft.NodeID // the leader, and the nodes that have echoed this read or a later one
-	due       bool          // they were a quorum when the last of them replied
+	due       bool          // the confirming nodes have been a quorum: the leader must grant it
 }
 
 func (p *pendingReads) index(id uint64) int {
@@ -44,7 +45,8 @@ func (h *server) addPendingRead(id uint64) {
 	p.reads = append(p.reads, pendingRead{id: id, confirmed: []raft.NodeID{h.id}})
 }
 
-// confirmReads records the echo in a message that the engine is about to get.
+// confirmReads inspects a message that the engine is about to get. If it is a heartbeat reply that
+// echoes the ID of a pending read, its sender has confirmed that read and all earlier ones.
 func (h *server) confirmReads(m *raft.Message) {
 	p := &h.pendingReads
 	reply, _ := m.Body.(raft.HeartbeatReply)
@@ -67,7 +69,8 @@ func (r *pendingRead) hasQuorum(m raft.Members) bool {
 	return m.Quorum(func(id raft.NodeID) bool { return slices.Contains(r.confirmed, id) })
 }
 
-// checkGrants compares the reads of a raft.Ready with those that are due.
+// checkGrants checks the reads that a raft.Ready grants: each must have a quorum, and no read that
+// is due may be missing.
 func (h *server) checkGrants(grants []raft.ReadGrant) {
 	p := &h.pendingReads
 	if len(p.reads) == 0 {
@@ -94,8 +97,8 @@ func (h *server) checkGrants(grants []raft.ReadGrant) {
 }
 
 // recordLedMembers records the configuration with which a leader has left joint consensus in this
-// turn. A later message of the turn may depose it and roll that configuration back, so that neither
-// end of the turn shows it.
+// loop turn. A later message of the same turn may depose the leader and roll that configuration
+// back. checkReadAnswer would then see it neither before nor after the turn.
 func (h *server) recordLedMembers(m *raft.Message) {
 	if _, isReply := m.Body.(raft.AppendReply); !isReply || !h.seen.status.Members.Joint() {
 		return
@@ -105,8 +108,9 @@ func (h *server) recordLedMembers(m *raft.Message) {
 	}
 }
 
-// checkReadAnswer checks a message that a node sends. Without a round, only a leader that is a
-// quorum together with the asker may answer. The members may have changed during the turn.
+// checkReadAnswer checks an answer to a ReadIndex request that a node sends. A leader may answer
+// without a round of heartbeats only if it forms a quorum together with the requester. The members
+// may have changed during the loop turn, so any configuration of that turn counts.
 func (h *server) checkReadAnswer(m replica.Outgoing) {
 	if answer, _ := m.Body.(api.ReadAnswer); !answer.OK || h.hasGranted {
 		return

@@ -11,13 +11,14 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// safeRepair: a node is quarantined only for damage, and changes no file until its removal is
-// committed. A repair never removes a member that is connected to the leader.
+// safeRepair is the property that a node is quarantined only for damage, and then changes no file
+// until its removal is committed. Also, a repair never removes a member that is connected to the
+// leader.
 const safeRepair = "Safe Repair"
 
-// selfRepairs reports whether a start has --self-repair. Three seeds of four do; in the others an
-// operator sees to damage. An older copy of a directory stands in for the true one only briefly,
-// and must not have that replaced.
+// selfRepairs reports whether this start has --self-repair. Three seeds in four use it; in the
+// others an operator deals with damage. A rolled-back copy of a directory never has it: the copy
+// stands in for the true directory only briefly, and must not cause that directory's replacement.
 func (h *server) selfRepairs() bool {
 	return h.world.plan.selfRepair && !h.record.rolledBack
 }
@@ -56,7 +57,7 @@ func (h *server) takeStep(step *membership.Step) {
 	}
 }
 
-// reset empties the directory for a repair. Power may be lost at any operation of that.
+// reset empties the directory for a repair. Power may be lost at any of its disk operations.
 func (h *server) reset(r storage.Repair) {
 	w := h.world
 	if !w.check.latest().Dismissed(uint64(h.id), h.identity.Incarnation) {
@@ -86,14 +87,16 @@ func (h *server) isAtRecordedAddress() bool {
 	return cmp.Or(roster.Newest(uint64(h.id)).Peer, held.Peer) == h.address
 }
 
-// adopt takes the identity that a start has found. After a repair it is a new directory.
+// adopt records the identity that a start has found. After a repair, the checker treats the
+// directory as a new one.
 func (h *server) adopt(opened storage.Startup) {
 	id := opened.Identity
 	if r := h.record; r.discarded && r.incarnation != id.Incarnation {
 		h.record, h.disks.copy = &record{node: h.id, repaired: true}, nil
 	}
 	h.identity = id
-	if !opened.Unchecked { // or else it may be an older copy, which the check has yet to refuse
+	// An unchecked directory may be an older copy, which the check has yet to refuse.
+	if !opened.Unchecked {
 		h.world.check.identity(h)
 	}
 }
@@ -123,15 +126,16 @@ func (h *server) noteQuarantine() {
 	}
 }
 
-// isRepairing reports whether a member takes no part because of damage, or is about to be let in
-// again.
+// isRepairing reports whether a member is out of the cluster because of damage, or is waiting to be
+// admitted again.
 func (h *server) isRepairing() bool {
 	f := h.world.check.latest()
 	damaged := h.record.rot != nil && !f.Dismissed(uint64(h.id), h.record.incarnation)
 	return damaged || f.Roster.Vacant(uint64(h.id)) && (h.quarantined || h.record.repaired)
 }
 
-// mayChange checks a disk operation of a quarantined node.
+// mayChange fails the run if a quarantined node changes a file before it has begun to discard its
+// directory. A sync is allowed.
 func (h *server) mayChange(op disk.Op) {
 	if h.quarantined && !h.record.discarded && op.Kind != disk.OpDatasync {
 		h.fail(safeRepair, "changes a file while it is quarantined: %v", op)
@@ -153,8 +157,9 @@ func (h *server) repeatRepair(hello wire.Hello) {
 	})
 }
 
-// keepsDamage reports whether a damaged directory is left to self-repair after the last fault. It
-// is if all undamaged nodes together have a majority, and the identity and repair file are intact.
+// keepsDamage reports whether a damaged directory is left to self-repair after the last fault. That
+// requires that the undamaged nodes form a majority, and that the directory's identity file and
+// repair file are intact. A repair that has begun always continues.
 func (h *server) keepsDamage() bool {
 	w, r := h.world, h.record
 	if r.discarded {
@@ -189,7 +194,7 @@ func (c *checker) sparesConnected(h *server, f *configuration) {
 		held, _ := before.Roster.Holder(uint64(id))
 		p := h.contact(id)
 		if p.hello.Cluster == "" && c.mayBeTakenOver(before, held) {
-			continue // a founder's connection from before it has begun to join
+			continue // the connection dates from before this founder began to join
 		}
 		if f.Roster.Vacant(held.Node) && !before.Roster.Vacant(held.Node) && c.unasked(held) &&
 			p.in != nil && p.out != nil && p.hello.Incarnation == held.Incarnation {

@@ -5,9 +5,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 )
 
-// A write without a key is retried too, if its node has answered that the outcome is unknown: its
-// request ID is then its key. From there on it is an operation like any other with a key, which
-// other clients may look up, fence, or use again for another command.
+// A client also retries a write without an idempotency key, if the node has answered that the
+// outcome is unknown. The request ID of that attempt then serves as the key. From there on the
+// operation is like any other with a key, which other clients may look up, fence, or reuse for
+// another command.
 
 // mayRetryByID reports whether the operation could be retried under the ID of its attempt.
 func (c *clients) mayRetryByID(op *operation) bool {
@@ -37,11 +38,12 @@ func (c *clients) retryByID(op *operation, a *attempt) {
 		return
 	}
 	op.scope, op.key, op.byID = a.identity.Scope, a.named.String(), true
-	op.waits = a.waits // only a try wakes the retries that are blocked
+	op.waits = a.waits // only a blocking attempt wakes the blocked retries
 }
 
-// mayFreeOriginal reports whether a node-assigned ID that was drawn for an attempt may be freed.
-// The attempt is then never retried by its ID.
+// mayFreeOriginal reports whether a client may free the stored reply of id, which was drawn for the
+// attempt a. If id is node-assigned and the operation has no key or session, mayFreeOriginal marks
+// the operation so that it is never retried by its ID.
 func (c *clients) mayFreeOriginal(a *attempt, id api.RequestID) bool {
 	op := &c.ops[a.op]
 	if id.Node == 0 || op.identified() {
@@ -61,7 +63,8 @@ func (c *clients) fencedByID(id api.RequestID, s api.FateState, index uint64) {
 	}
 }
 
-// markRetries notes how a write without a key and its retries have met in the log.
+// markRetries counts the marks for the order in which a write without a key and its retries have
+// reached the log.
 func (t *truth) markRetries(b *api.Batch, r *api.Request, result *api.Result) {
 	c := &t.world.clients
 	ticket := c.tickets[api.RequestID{Node: b.Node, Boot: b.Boot, Serial: r.Serial}]

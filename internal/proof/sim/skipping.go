@@ -18,7 +18,7 @@ var (
 // tickMs is the period of a node's ticks.
 const tickMs = 10
 
-// drawSkipsTicks returns whether the idle nodes of a seed skip ticks as real nodes do. In the other
+// drawSkipsTicks reports whether the idle nodes of a seed skip ticks as real nodes do. In the other
 // half of the seeds they run these ticks, to check idleTicks. The choice is a hash, so it is
 // independent of the options that the seed selects by a modulus.
 func drawSkipsTicks(seed uint64) bool {
@@ -26,8 +26,9 @@ func drawSkipsTicks(seed uint64) bool {
 	return chance.below(2) == 0
 }
 
-// skipTick skips a tick at a time of the node's clock, if a real node would sleep through it
-// (internal/node/idle.go). The node's next turn passes it to the host.
+// skipTick skips the tick at the time at, on the node's clock, if a real node would sleep through
+// it (internal/node/idle.go). It reports whether it did. The node's next loop turn passes the
+// skipped tick to the host.
 func (h *server) skipTick(at uint64) bool {
 	asleep := h.world.plan.skipsTicks && !h.loopPlanned && !h.events.Ticked && !hasInputs(&h.events) &&
 		!h.writer.busy && h.applier.step == 0
@@ -38,8 +39,9 @@ func (h *server) skipTick(at uint64) bool {
 	return true
 }
 
-// skipPausedTicks skips the ticks of a pause that has just ended. A process that is paused in its
-// sleep cannot tell them from the others. The last tick of the pause is among the missed events.
+// skipPausedTicks skips the ticks that fell into a pause that has just ended. A process that is
+// paused while it sleeps cannot distinguish them from other ticks that it has slept through. The
+// last tick of the pause is left out, because it is among the events in h.missed.
 func (h *server) skipPausedTicks() {
 	first := uint64(h.watch.now(h.halted)/ms) + tickMs
 	for at := first; at+tickMs <= h.clock() && h.skipTick(at); at += tickMs {
@@ -67,7 +69,8 @@ func (e watched) Tick() {
 	e.Engine.Tick()
 }
 
-// checkTicksFirst checks a message that the engine is about to get.
+// checkTicksFirst fails the run if the engine is about to get a message before it has got all
+// skipped ticks.
 func (h *server) checkTicksFirst(m *raft.Message) {
 	if h.owedTicks > 0 {
 		h.fail(skippedTicks, "handles a message of n%d before %d ticks that it has skipped", m.From,

@@ -12,11 +12,12 @@ import (
 // leadership, the others serve without it, and equally slow nodes keep their leader.
 const applyTimeout = "Apply Timeout"
 
-// applyTimeoutMs is that of all nodes: half of the default, so that more faults exceed it.
+// applyTimeoutMs is the apply timeout of all simulated nodes. It is half of the default, so that
+// more faults exceed it.
 const applyTimeoutMs = 2500
 
-// applierDelays are the faults of a machine's applier. A restart does not end them, as it would not
-// cure a database.
+// applierDelays are the faults of a machine's applier. They survive a restart of the node, as the
+// problems of an application's database would.
 type applierDelays struct {
 	hungUntil, slowUntil int64
 	perEntry             int64
@@ -67,27 +68,28 @@ func (x *applier) holdsRead(t replica.Ticket) bool {
 	})
 }
 
-// applyTrial tries the appliers while all else is well. Its steps are in this order.
+// applyTrial is the state of the trial that hangs appliers in an otherwise healthy cluster. The
+// trial goes through the values of applyStep in order.
 type applyTrial struct {
 	step  applyStep
-	began int64 // of the step
+	began int64 // when the step began
 	hung  *server
-	term  raft.Term // of the leader when the step began
+	term  raft.Term // the leader's term when the step began
 }
 
 type applyStep uint8
 
 const (
-	applyWaits       applyStep = iota // for a cluster that is fit for the trial
+	applyWaits       applyStep = iota // the trial waits until the cluster is fit for it
 	applyHungLeader                   // the leader's applier hangs: another node must lead
-	applyHungHeir                     // it is offered the leadership, and the leader restarts
-	applyCatchesUp                    // it is cured
+	applyHungHeir                     // the hung node is offered the lead; the leader restarts
+	applyCatchesUp                    // the hung node is cured, and catches up
 	applyEquallySlow                  // all appliers hang: the leader must stay
 )
 
 // applyTrialOver advances the trial, and reports whether it has ended.
 func (w *world) applyTrialOver() bool {
-	// By a clock that runs at half the speed, with time for elections and for the next request.
+	// The bound allows for a clock at half speed, for elections, and for the next request.
 	const bound = 2*applyTimeoutMs*ms + 10*second
 	t, l := &w.applying, w.leader()
 	took := w.now - t.began
@@ -110,7 +112,7 @@ func (w *world) applyTrialOver() bool {
 			l.transfer(t.hung.id)
 			w.after(second, l, func() { l.crash(lifeKilled) })
 			next()
-		case t.hung.applier.step == 0 && took > bound: // it has no work, so nobody can tell
+		case t.hung.applier.step == 0 && took > bound: // without work, the hang cannot show
 			t.hung.delays = applierDelays{}
 			return true
 		case (t.hung.ticks-t.hung.applier.since)*10*ms > bound && t.hung.applier.step != 0:
@@ -170,8 +172,9 @@ func (w *world) fitForApplyTrial() bool {
 	})
 }
 
-// lags reports whether a node may be behind in applying the log, by what the simulator has seen. A
-// node is behind from a fifth of the apply timeout on, and its clock may run twice as fast.
+// lags reports whether a node may be behind in applying the log, judged by what the simulator has
+// seen. A node counts itself as behind after a fifth of the apply timeout. Its clock may run twice
+// as fast, so the limit here is a tenth.
 func (h *server) lags() bool {
 	const limitMs = applyTimeoutMs / 10
 	w, x, applied := h.world, &h.applier, h.seen.reported

@@ -2,13 +2,14 @@ package sim
 
 import "github.com/drystone-store/drystone/raft"
 
-// On a slow link a snapshot transfer outlasts several snapshots, and its connection breaks.
-// Simulated states are small, so a transfer is paced by the size of its file.
+// On a slow link, one snapshot transfer lasts while the leader takes several more snapshots, and
+// its connection breaks. Simulated states are small, so a transfer takes a fixed number of pieces,
+// whatever the size of its file.
 const (
-	slowPieces      = 16       // of a snapshot file
-	slowPieceTime   = 250 * ms // for each piece
-	slowBreakChance = 150_000  // that the connection breaks in a piece, in millionths
-	trialPieces     = 12       // no connection carries more in the trial, so the transfer must resume
+	slowPieces      = 16       // pieces of a snapshot file
+	slowPieceTime   = 250 * ms // the time that each piece takes
+	slowBreakChance = 150_000  // the chance that the connection breaks in a piece, in millionths
+	trialPieces     = 12       // pieces per connection in the trial, so the transfer must resume
 	slowRate        = 64 << 10 // bytes of messages a second, during the trial
 )
 
@@ -17,16 +18,17 @@ const catchUp = "Catch Up"
 
 // Bounds of the trial, in µs.
 const (
-	outdateWithin = 15 * second // the leader compacts what the follower needs, or the trial ends
+	outdateWithin = 15 * second // for the leader to compact past the follower; else the trial ends
 	catchUpWithin = 90 * second
 )
 
-// linkTrial is a follower that is cut off until it needs a snapshot, and then gets a slow link.
+// linkTrial is the state of the trial in which a follower is cut off until it needs a snapshot, and
+// then gets a slow link.
 type linkTrial struct {
 	leader, follower *server
 	term             raft.Term
 	slow             bool       // the follower is connected again
-	snapshot         raft.Index // the leader's newest at that time
+	snapshot         raft.Index // the leader's newest snapshot at that time
 }
 
 // slowLink reports whether the link between two machines is the slow one of the trial.
@@ -39,7 +41,8 @@ func (w *world) slowTransfer(a, b *server) bool {
 	return w.plan.slowLinks && !w.healing || w.slowLink(a, b)
 }
 
-// throttle returns how long a message waits for a slow link, and then takes on it.
+// throttle returns the delay that a slow link adds to a message: the wait for earlier messages,
+// plus its own transmission time. It returns 0 on other links.
 func (w *world) throttle(p packet) int64 {
 	if !w.slowLink(p.conn.from, p.conn.to) {
 		return 0

@@ -5,8 +5,9 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// trueTime is the property that wrong wall clocks on a minority do not move the log's. The model
-// checks deliveries and expiry against the log's wall clock, so none is early by the true time.
+// trueTime is the property that wrong wall clocks on a minority of the nodes do not move the log's
+// wall clock. The model checks deliveries and expiry against the log's wall clock, so it follows
+// that none happens before its true time.
 const trueTime = "True Time"
 
 const (
@@ -24,11 +25,11 @@ type wallClock struct {
 	worst   errorRange
 }
 
-// wallClocks is the world's record of them.
+// wallClocks holds the state of a run's wall-clock faults.
 type wallClocks struct {
 	faulty  *server    // the only machine whose clock jumps, unless plan.allWallClocks is set
-	excused errorRange // the errors that a leader had to believe
-	startMs int64      // after epochMs, if this run continues another
+	excused errorRange // the errors that a leader may rightly write into the log
+	startMs int64      // the run's start after epochMs, if it continues another run
 }
 
 func (w *world) trueMs() int64 { return epochMs + w.walls.startMs + w.now/ms }
@@ -36,7 +37,8 @@ func (w *world) trueMs() int64 { return epochMs + w.walls.startMs + w.now/ms }
 // calendar returns the machine's wall-clock time, in ms since 1970.
 func (h *server) calendar() uint64 { return uint64(h.world.trueMs() + h.wall.errorMs) }
 
-// jumpWallClock sets a wall clock ahead, back or right. The first jump hits the leader.
+// jumpWallClock sets a wall clock ahead, back, or to the true time. The first jump hits the leader,
+// if there is one.
 func (w *world) jumpWallClock(h *server) {
 	if w.walls.faulty == nil && w.leader() != nil {
 		h = w.leader()
@@ -50,7 +52,8 @@ func (w *world) jumpWallClock(h *server) {
 	w.trace.line(w.walls.faulty, "the wall clock is off by %d ms", c.errorMs)
 }
 
-// wallSlack adds to wallSlackMs what wrong monotonic clocks can have done to log time so far.
+// wallSlack returns how far the log's wall clock may be off, in ms: wallSlackMs, plus the error
+// that faulty monotonic clocks can have added to log time so far.
 func (w *world) wallSlack() int64 {
 	if w.plan.skew == [hostsMax]int64{} && w.reached[markClockRate] == 0 {
 		return wallSlackMs + int64(w.reached[markClockJump])*jumpMax/ms
@@ -58,8 +61,9 @@ func (w *world) wallSlack() int64 {
 	return wallSlackMs + (int64(w.reached[markClockJump])*jumpMax+w.now)/ms
 }
 
-// excuseWallClocks notes the errors that a leader may write into the log: its own before
-// api.MajorityClockSince, and then those that the clocks of a majority have had.
+// excuseWallClocks records the clock errors that a leader may write into the log. Before cluster
+// version api.MajorityClockSince, these are the errors of its own clock. From that version on, they
+// are the errors that the clocks of a majority have had.
 func (w *world) excuseWallClocks(leader *server, version uint64, m raft.Members) {
 	quorum := func(holds func(errorRange) bool) bool {
 		if version < api.MajorityClockSince {
@@ -100,7 +104,8 @@ func (w *world) checkCorrection(h *server, data []byte, m raft.Members) {
 	}
 }
 
-// checkWallClock checks the time at which the latest entry was executed.
+// checkWallClock checks that the log's wall clock at the latest entry is not too far ahead of the
+// true time.
 func (t *truth) checkWallClock() {
 	w := t.world
 	ahead := int64(t.Calendar+t.LogTime) - w.trueMs()

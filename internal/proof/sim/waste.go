@@ -4,9 +4,10 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// boundedWaste is the property that a follower costs little while it makes no progress. Its leader
-// may send it each entry and each commit index once. Beyond that, the leader may repeat two
-// windows, and for each heartbeat reply two AppendEntries with the bytes of one.
+// boundedWaste is the property that a follower costs its leader little while it makes no progress.
+// The leader may send it each entry and each commit index once. Anything sent again is a repeat.
+// The leader may repeat two windows of MaxInflight messages. Each heartbeat reply allows two more
+// AppendEntries, with as many bytes in total as the largest message had.
 //
 // A lost, duplicated or reordered message justifies further repeats, so it restarts the count.
 const boundedWaste = "Bounded Waste"
@@ -28,10 +29,10 @@ type waste struct {
 
 	sentIndex    raft.Index // the highest index of the entries that were sent
 	sentCommit   raft.Index // the highest commit index that was sent
-	messageBytes int        // of the entries in the largest message
+	messageBytes int        // the bytes of the entries in the largest message
 
-	messages int // that were repeats, less the allowance for heartbeat replies
-	bytes    int // of repeated entries, likewise
+	messages int // repeated messages, minus the allowance for heartbeat replies
+	bytes    int // bytes of repeated entries, minus their allowance
 
 	creditedAt int64 // when the last heartbeat reply arrived
 }
@@ -41,8 +42,9 @@ func (x *waste) restart() {
 	x.bytes = min(0, x.bytes)
 }
 
-// creditHeartbeat adds the allowance for a heartbeat reply. Only the allowances of one turn add up,
-// because the leader gets all replies of a turn before it sends anything.
+// creditHeartbeat adds the allowance for a heartbeat reply. Unused allowance from an earlier time
+// expires. Allowances within one loop turn add up, because the leader gets all replies of a turn
+// before it sends anything.
 func (x *waste) creditHeartbeat(now int64) {
 	if now > x.creditedAt {
 		x.messages = max(0, x.messages)
@@ -81,8 +83,9 @@ func (e watched) Unreachable(id raft.NodeID) {
 	e.Engine.Unreachable(id)
 }
 
-// creditReply takes a message that the engine is about to get. A refusal is progress if it moves
-// the search for the last matching entry back.
+// creditReply inspects a message that the engine is about to get. A heartbeat reply adds an
+// allowance, and a reply that shows progress restarts the count. A refusal is progress if it moves
+// the search for the last matching entry further back.
 func (h *server) creditReply(m *raft.Message) {
 	if !isReplyToLeader(m) {
 		return
@@ -114,7 +117,8 @@ func isReplyToLeader(m *raft.Message) bool {
 	return false
 }
 
-// checkWaste counts a message that a node sends on a connection.
+// checkWaste counts an AppendEntries that a node sends on a connection, and fails the run if the
+// repeats exceed the allowance.
 func (c *conn) checkWaste(m *raft.Message) {
 	h, w := c.from, c.from.world
 	a, isAppend := m.Body.(raft.AppendEntries)
@@ -137,8 +141,9 @@ func (c *conn) checkWaste(m *raft.Message) {
 	}
 }
 
-// mayBeReordered reports whether a leader may be getting replies to reordered messages. Those that
-// were in flight when the faults ended are refused only afterwards.
+// mayBeReordered reports whether a leader may be getting replies to reordered messages. That lasts
+// a second into the liveness phase, because messages that were still in flight are refused only
+// then.
 func (w *world) mayBeReordered() bool {
 	return w.plan.reorder && (!w.healing || w.now-w.healed < second)
 }
