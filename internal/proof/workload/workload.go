@@ -1,6 +1,9 @@
-// Package workload is the interface between the simulator and the store. The simulator also runs
-// in the tests of every service, which would otherwise compile the store and Lua. Package
-// storeload has the implementation.
+// Package workload is the interface between the simulator and the store. The simulator also runs in
+// the tests of every service, which without this interface would have to compile the store and Lua.
+// Package storeload has the implementation.
+//
+// To draw a value is to choose it at random, from the run's seed. A mark is a state that the runs
+// must reach; see Mark.
 package workload
 
 import (
@@ -19,11 +22,11 @@ type Store interface {
 	// Log returns the model of the log, to which the simulator applies each committed entry.
 	Log() *logmodel.Log
 
-	// Draw draws a command or a query on Config.Names[name], or on objects beside it.
+	// Draw returns a random command or query on the stack Config.Names[name], or on other objects.
 	Draw(name int, read, preferRedis bool) Request
 	// Encode returns the request for a scenario's verb: push, pop, decide or read.
 	Encode(verb, stack string, values []string) []byte
-	// Awaited returns how a blocking command waits, without any times.
+	// Awaited returns the api.Wait of a blocking command, with no times set.
 	Awaited(command []byte) api.Wait
 
 	// Answer returns the model's reply to a query after an entry.
@@ -33,7 +36,7 @@ type Store interface {
 	// Available returns what blocked requests could take after an entry. The requests of wait class
 	// 0 wait for the stack named queue.
 	Available(index uint64, queue string) Supply
-	// Undelivered is like Available, for the requests with an api.Wait.Group.
+	// Undelivered is like Available, for the requests that wait for a consumer group (api.Wait.Group).
 	Undelivered(index uint64, group string) uint64
 	// Queries yields queries that together read the whole state, each after its description.
 	Queries() iter.Seq2[string, []byte]
@@ -42,8 +45,9 @@ type Store interface {
 	// CheckLimits returns an error for each kind of limit that a delivery of the last entry has
 	// exceeded. It counts leases and deliveries, and ignores the token bucket.
 	CheckLimits() (concurrency, rate error)
-	// CheckJobGroups returns an error for each property of groups that the last entry has violated:
-	// a job has overtaken another, has exceeded its concurrency, or has not got its turn.
+	// CheckJobGroups returns an error for each property of job groups that the last entry has
+	// violated: a job has overtaken another, has exceeded its concurrency, or has not got its group
+	// turn.
 	CheckJobGroups() (order, bound, turn error)
 
 	// IsProvisional reports whether a reply leaves the command's idempotency key unused.
@@ -54,14 +58,14 @@ type Store interface {
 	Format(reply []byte) string
 }
 
-// Supply is what blocked requests could take.
+// Supply describes what is available to blocked requests.
 type Supply struct {
-	Items      uint64 // of the stack
-	Parked     uint64 // its jobs that wait for the turn of their group
+	Items      uint64 // the items in the stack
+	Parked     uint64 // the stack's jobs that wait for their group turn
 	Reservable uint64 // the items for which a reserve must be awake; at most 1 under a rate
 	Paused     bool
 	Limited    bool
-	Members    uint64 // of the sorted set for which the other wait classes wait
+	Members    uint64 // the size of the sorted set for which the other wait classes wait
 }
 
 // Config describes a run to its Store.
@@ -72,7 +76,7 @@ type Config struct {
 	Quota      bool // the cluster has a small max_data_bytes
 	GroupsOnly bool // Redis clients use only consumer groups, if the cluster version has them
 	Limits     bool // clients limit the leases and the rates of stacks
-	JobGroups  bool // clients give most jobs a group
+	JobGroups  bool // clients put most jobs into a job group
 
 	Below func(n int) int // draws from [0, n)
 	Value func() []byte   // draws a value that is unique in the run
@@ -90,26 +94,26 @@ type Request struct {
 // Mark is a state of the store that many seeds together must reach.
 type Mark string
 
-// The marks.
+// The marks. A comment gives the details that the mark's name leaves out.
 const (
-	LeaseLost    Mark = "lease lost"    // it had ended when it was acknowledged
-	Returned     Mark = "item returned" // and was given out again
+	LeaseLost    Mark = "lease lost"    // an ack came after the lease had ended
+	Returned     Mark = "item returned" // a returned item was delivered again
 	Delayed      Mark = "push delayed"
 	BackedOff    Mark = "retry delayed" // by a backoff or a nack
 	Cancelled    Mark = "delay cancelled"
 	ReservedMany Mark = "many reserved"  // by one request
 	NoScript     Mark = "unknown script" // EVALSHA got NOSCRIPT
-	ScriptFailed Mark = "script failed"  // and kept its writes
-	ScriptUndone Mark = "script undone"  // at a limit
-	LongScript   Mark = "long script"    // a trial was refused
+	ScriptFailed Mark = "script failed"  // a script failed, and its writes stayed
+	ScriptUndone Mark = "script undone"  // a script hit a limit, and was rolled back
+	LongScript   Mark = "long script"    // a first attempt with low limits was refused
 
 	GivenUp       Mark = "job given up"      // by a nack with dead
 	JobRequeued   Mark = "job requeued"      // by its ID
 	JobCancelled  Mark = "job cancelled"     // likewise
 	JobKept       Mark = "job ID kept"       // in a later lease
-	PausedReserve Mark = "reserve paused"    // it got none of the items
+	PausedReserve Mark = "reserve paused"    // a reserve on a paused stack got no item
 	DeadListed    Mark = "dead job listed"   // with its error
-	AgeListed     Mark = "queue age listed"  // of over a second
+	AgeListed     Mark = "queue age listed"  // the listed age was over a second
 	AgesBegun     Mark = "ages from upgrade" // items waited when version 5 ended
 
 	Duplicate       Mark = "duplicate push"
@@ -135,9 +139,9 @@ const (
 	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
 
 	UniquesMixed    Mark = "uniques mixed"    // a push added some of its values, and left others out
-	UniquesRepeated Mark = "uniques repeated" // it had a name twice
+	UniquesRepeated Mark = "uniques repeated" // one push had a unique name twice
 	UniquesDelayed  Mark = "uniques delayed"
-	UniquesUpgraded Mark = "uniques upgraded" // it came after an upgrade from version 12
+	UniquesUpgraded Mark = "uniques upgraded" // such a push came after an upgrade from version 12
 
 	LimitSet         Mark = "limit set"
 	LimitUpgraded    Mark = "limit upgraded" // a rate was changed after an upgrade from version 12
@@ -165,12 +169,12 @@ const (
 	FullAtOne          Mark = "group full at 1"  // leases held back a parked job after an entry
 	FullAtSeveral      Mark = "group full at 2+"
 	HeldByRetry        Mark = "held by retry"
-	TurnByAck          Mark = "turn by ack" // a parked job entered in the entry of such a command
+	TurnByAck          Mark = "turn by ack" // a parked job entered its stack in that log entry
 	TurnByDeadLetter   Mark = "turn by dead job"
 	TurnByPop          Mark = "turn by pop"
 	TurnByRedis        Mark = "turn by Redis"
 	JobGroupCancelled  Mark = "group cancelled"
-	StartedAfterCancel Mark = "left by cancel" // a job has started that a cancel of its group left
+	StartedAfterCancel Mark = "left by cancel" // a job started that had survived a cancel of its group
 	JobGroupListed     Mark = "group listed"   // with parked jobs
 
 	GroupRead      Mark = "group read"    // a consumer got entries
@@ -178,7 +182,7 @@ const (
 	GroupGone      Mark = "group gone"    // such a read found it deleted
 	Claimed        Mark = "entry claimed"
 	EntryAcked     Mark = "entry acked"
-	PendingDeleted Mark = "pending deleted" // a consumer's history had a deleted entry
+	PendingDeleted Mark = "pending deleted" // a consumer's pending entries had a deleted one
 )
 
 // Marks lists all marks.

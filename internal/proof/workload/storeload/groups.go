@@ -16,7 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
-// groupStream is the stream that has consumer groups. Of the other writes, only flushes reach it.
+// groupStream is the stream that has consumer groups. Apart from the writes in this file, only
+// flushes change it.
 const groupStream = "jobs"
 
 var groupNames = []string{"g1", "g2"}
@@ -46,7 +47,7 @@ func (s *Store) drawForGroup(read, mayWait bool) (encoded []byte, waits bool) {
 	case mayWait && s.Below(3) == 0:
 		next := groupRead(group, consumer, pick(s, "COUNT 1", "COUNT 3"), ">")
 		return encode(handlers.AwaitGroup{Words: next, Polled: s.Below(4) > 0}), true
-	case s.Below(6) == 0: // the model has the time, and thus idle times, only within the log
+	case s.Below(6) == 0: // the model computes idle times only for requests in the log
 		return encode(dispatch.Exec{Steps: [][]byte{
 			encode(s.drawGroupWrite(group, consumer)), encode(s.drawGroupWrite(group, consumer)),
 			encode(listPending(group, "- + 10")),

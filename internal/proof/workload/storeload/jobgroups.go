@@ -17,13 +17,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
-// jobGroups are few, so that each has a backlog. Some names are prefixes of others.
+// jobGroups are the job groups that clients use. They are few, so that each has a backlog. Some
+// names are prefixes of others.
 var jobGroups = []keyspace.JobGroup{
 	{Name: "g", Concurrency: 1}, {Name: "g", Concurrency: 1}, {Name: "g\x00", Concurrency: 2},
 	{Name: "g1", Concurrency: 0}, {Name: "ğ", Concurrency: 1}, {Name: "h", Concurrency: 3},
 }
 
-// jobGroupShares replace some shares in a run with groups, so that workers take most of the jobs.
+// jobGroupShares overrides how often some operations are drawn in a run with job groups, so that
+// workers take most of the jobs.
 var jobGroupShares = map[string]int{
 	"pop": 38, "reserve": 45, "reserveMany": 12, "ack": 20, "nack": 28, "cancel": 10, "groups": 60,
 }
@@ -32,7 +34,8 @@ func (s *Store) usesJobGroups() bool {
 	return s.JobGroups && !s.StacksOnly && s.log.Version >= api.JobGroupsSince
 }
 
-// drawGroupFields may set the fields of groups, if the run and the cluster version have them.
+// drawGroupFields may set the job-group fields of an argument, if the run and the cluster version
+// have job groups.
 func (s *Store) drawGroupFields(a operation.Argument) {
 	if !s.usesJobGroups() {
 		return
@@ -43,7 +46,7 @@ func (s *Store) drawGroupFields(a operation.Argument) {
 			return
 		}
 		c.Group = pick(s, jobGroups...)
-		if s.Below(12) == 0 { // each job obeys only its own number
+		if s.Below(12) == 0 { // vary the concurrency, which counts per job
 			c.Group.Concurrency = uint64(s.Below(3))
 		}
 		if s.Below(20) > 0 { // the other end is refused
@@ -68,8 +71,8 @@ func (s *Store) drawGroupFields(a operation.Argument) {
 // backlogGroup gets more jobs than one cancel deletes.
 var backlogGroup = jobGroups[0]
 
-// drawBacklog may turn a push into one of slightly more jobs than a cancel deletes. It does so once
-// in a run, because the model is slow until the next cancel.
+// drawBacklog may turn a push into a push of slightly more jobs than one cancel deletes. It does so
+// at most once in a run, because the backlog slows the model down until the next cancel.
 func (s *Store) drawBacklog(c *native.Push) {
 	if s.hasDrawnBacklog || s.Below(16) > 0 {
 		return
@@ -81,7 +84,7 @@ func (s *Store) drawBacklog(c *native.Push) {
 	}
 }
 
-// hasBacklog reports whether a stack still has most jobs of drawBacklog.
+// hasBacklog reports whether a stack still has most of the jobs that drawBacklog has pushed.
 func (s *Store) hasBacklog(stack string) bool {
 	k := s.Model.Stack(s.log.Index, stack)
 	return k != nil && len(k.Parked) > rules.Of(s.log.Version).MaxCancelledJobs/2
@@ -114,7 +117,8 @@ func (s *Store) CheckJobGroups() (order, bound, turn error) {
 			}
 			s.markDelivery(d.Job, g)
 		}
-		if strings.HasSuffix(name, keyspace.DeadSuffix) { // there a group is only a label
+		// On a dead-letter stack, a job group is only a label.
+		if strings.HasSuffix(name, keyspace.DeadSuffix) {
 			continue
 		}
 		for _, group := range k.GroupNames() {
@@ -126,8 +130,9 @@ func (s *Store) CheckJobGroups() (order, bound, turn error) {
 	return order, bound, turn
 }
 
-// checkOrder checks the first delivery of a job against the jobs that its group had until then.
-// Each earlier job must have started, and with a concurrency of 1 it must be gone.
+// checkOrder checks the first delivery of a job against g, the jobs of its job group just before
+// that delivery. Each earlier job must have started. If the job has a concurrency of 1, each
+// earlier job must also be gone.
 func checkOrder(job model.Item, g model.GroupJobs) error {
 	if job.WasReserved {
 		return nil
@@ -145,8 +150,9 @@ func checkOrder(job model.Item, g model.GroupJobs) error {
 	return nil
 }
 
-// checkPrefix checks a delivery against the cancels of its stack. If the job was parked during a
-// cancel, that cancel must have left all jobs in front of it.
+// checkPrefix checks a delivery against the cancels of job groups on its stack, of which last is
+// the newest. If the job was parked during a cancel, that cancel must not have deleted any job in
+// front of it.
 func (s *Store) checkPrefix(job model.Item, last *model.GroupCancel) error {
 	indexOf := func(items []model.Item, id uint64) int {
 		return slices.IndexFunc(items, func(i model.Item) bool { return i.Job.ID == id })
@@ -164,7 +170,8 @@ func (s *Store) checkPrefix(job model.Item, last *model.GroupCancel) error {
 	return nil
 }
 
-// checkBound checks any delivery of a job against the jobs that its group had until then.
+// checkBound checks that a delivery does not exceed the job's concurrency. g has the jobs of its
+// job group just before that delivery.
 func checkBound(job model.Item, g model.GroupJobs) error {
 	group := job.Job.Group
 	if group.Concurrency > 0 && uint64(len(g.Reserved)) >= group.Concurrency {
@@ -174,7 +181,8 @@ func checkBound(job model.Item, g model.GroupJobs) error {
 	return nil
 }
 
-// checkTurn checks that a group has at most one job in the stack, and none only for a reason.
+// checkTurn checks that a job group has at most one job in the stack. If it has none there, but has
+// parked jobs, its leases or a retry must be holding back the first of them.
 func (s *Store) checkTurn(g model.GroupJobs) error {
 	if len(g.InStack) > 1 {
 		return fmt.Errorf("has %d jobs in the stack", len(g.InStack))
@@ -203,7 +211,7 @@ func (s *Store) markDelivery(job model.Item, g model.GroupJobs) {
 	s.reachIf(job.WasReserved && len(g.Parked) > 0, workload.RetriedFirst)
 }
 
-// markJobGroups notes what a command has done with the groups of a stack.
+// markJobGroups counts the marks for a command's effects on the job groups of a stack.
 func (s *Store) markJobGroups(command []byte, result *api.Result) {
 	r, err := execution.DecodeReply(result.Reply)
 	isDone := err == nil && result.Outcome == api.Applied && !result.Replayed && r.Code == execution.OK

@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// operationsOf returns the operations of HTTP that the clients of a run use.
+// operationsOf returns the operations of the HTTP API that the clients of a run use.
 func operationsOf(c workload.Config) []*execution.Operation {
 	return slices.DeleteFunc(slices.Clone(native.Operations.All), func(o *execution.Operation) bool {
 		return o.Name == "limit" && !c.Limits || o.Name == "groups" && !c.JobGroups
@@ -38,7 +38,8 @@ func (s *Store) limitOf(index uint64, stack string) keyspace.Limit {
 	return keyspace.Limit{}
 }
 
-// drawLimit draws the next limit of a stack. It often keeps the rate, and so the bucket.
+// drawLimit draws the next limit of a stack. It often leaves the rate unchanged, so that the stack
+// keeps its token bucket.
 func (s *Store) drawLimit(stack string) keyspace.Limit {
 	if s.Below(8) == 0 {
 		return keyspace.Limit{}
@@ -51,8 +52,8 @@ func (s *Store) drawLimit(stack string) keyspace.Limit {
 	return limit
 }
 
-// drawLimitTxn draws a transaction that changes a limit between other steps. A lost lease fails it,
-// and must undo its limit and its deliveries.
+// drawLimitTxn draws a transaction that changes a limit between two other steps. If a step finds
+// its lease lost, the transaction fails, and must undo its limit and its deliveries.
 func (s *Store) drawLimitTxn(stack string) []byte {
 	var txn native.Txn
 	before := pick(s, "push", "reserve", "reserveMany")
@@ -106,8 +107,8 @@ func (s *Store) CheckLimits() (concurrency, rate error) {
 	return concurrency, rate
 }
 
-// deliveriesInPeriod counts the deliveries in the half-open period that ends with a delivery. It
-// omits those before the last change of the rate.
+// deliveriesInPeriod counts the deliveries in the half-open period of the rate that ends with the
+// delivery last. It omits deliveries from before the last change of the rate.
 func deliveriesInPeriod(last *model.LimitEvent) (count uint64) {
 	rate := last.Limit
 	for e := last; e != nil && last.LogTime-e.LogTime < rate.PerMs; e = e.Previous {
@@ -121,7 +122,8 @@ func deliveriesInPeriod(last *model.LimitEvent) (count uint64) {
 	return count
 }
 
-// markLimits notes what a command has done with a limit, or which limit has held it back.
+// markLimits counts the marks for a command that has changed a limit, or that a limit has held
+// back.
 func (s *Store) markLimits(command []byte, result *api.Result) {
 	if !s.Limits {
 		return
@@ -164,7 +166,8 @@ func (s *Store) markSetLimit(c native.SetLimit) {
 		workload.LimitBelowLeases)
 }
 
-// markHeldBack notes why a reserve got none of the items of a stack.
+// markHeldBack counts the mark for the reason why a reserve got no item from a stack that has
+// items.
 func (s *Store) markHeldBack(stack string) {
 	k := s.Model.Stack(s.log.Index, stack)
 	if k.Size() == 0 {

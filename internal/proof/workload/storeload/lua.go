@@ -24,7 +24,8 @@ func isLuaScript(command []byte) bool {
 	return store.WriteOf(command) == dispatch.Operations.Of(scripting.Eval{})
 }
 
-// IsProvisional reports whether a command is an EVALSHA that has found no text.
+// IsProvisional reports whether a command is an EVALSHA whose script was not found. encoded is the
+// command's reply.
 func (*Store) IsProvisional(command, encoded []byte) bool {
 	if !isLuaScript(command) {
 		return false

@@ -15,8 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// shares say how often a client asks for an operation, in a hundred writes or reads. One that is
-// not here comes on top, with newShare.
+// shares are the weights with which a client chooses among the write operations, or among the read
+// operations. An operation that is not listed has the weight newShare.
 var shares = map[string]int{
 	"createStack": 2, "deleteStack": 1, "push": 42, "pop": 55,
 	"reserve": 10, "ack": 12, "nack": 10, "pause": 2, "resume": 5, "limit": 4,
@@ -25,7 +25,8 @@ var shares = map[string]int{
 
 const newShare = 5
 
-// drawNative draws an operation of HTTP on a stack, or on another object with its name.
+// drawNative draws an operation of the HTTP API. It acts on the stack s.Names[stack], or on an
+// object of another type that is named after that stack.
 func (s *Store) drawNative(stack int, read bool) workload.Request {
 	name, queue := s.Names[stack], stack == s.Stacks
 	small := s.Model.Stack(s.log.Index, name).Size() < 20
@@ -44,11 +45,11 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 			share = newShare
 		case o.Name == "limit" && !isLimited: // even a short run gets limits
 			share += 30
-		case isLimited && o.Name == "reserve": // it must meet the limit
+		case isLimited && o.Name == "reserve": // so that reserves reach the limit
 			share += 40
-		case queue && o.MayWait(): // it is seldom full
+		case queue && o.MayWait(): // so that the awaited stack seldom fills up
 			share += 20
-		case small && o.Name == "push": // small ones grow
+		case small && o.Name == "push": // so that small stacks grow
 			share += 30
 		case small && o.Name == "pop":
 			share -= 30
@@ -64,8 +65,9 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 	return workload.Request{Encoded: s.encode(o, name), Waits: queue && o.MayWait() && s.Below(10) > 0}
 }
 
-// encode says what an operation does to the thing of that name: a write anything, a read shows all
-// that there is. Each type has names of its own, so that none is in another one's way.
+// encode returns an encoded request of the operation o, on the object that nameFor derives from
+// name. A write gets random arguments, and a read asks for everything. Each type of object has its
+// own names, so that objects of different types do not collide.
 func (s *Store) encode(o *execution.Operation, name string) []byte {
 	a := o.New()
 	jobs := s.log.Version >= api.JobsSince && !s.StacksOnly
@@ -143,7 +145,8 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 	return o.Encode(nil, a)
 }
 
-// number is what an operation says of a stack in a field.
+// number draws the value of a numeric field of the operation o on the stack name. It returns 0 for
+// a read.
 func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 	switch {
 	case o.Read:
@@ -165,7 +168,7 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 	return uint64(1 + s.Below(3))
 }
 
-// nameFor is the name of a thing of that type, beside the stack of this name.
+// nameFor returns the name of the object of the type of, such as "key", that goes with a stack.
 func nameFor(of, stack string) string {
 	if of == "stack" {
 		return stack
@@ -173,7 +176,7 @@ func nameFor(of, stack string) string {
 	return of + " " + stack
 }
 
-// markLease notes what a worker has met with a lease.
+// markLease counts the marks for leases and delays that an encoded reply shows.
 func (s *Store) markLease(encoded []byte) {
 	reply, err := execution.DecodeReply(encoded)
 	switch {

@@ -8,9 +8,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// sizedStore is the model of the store with a size. The model knows nothing of overheads, so the
-// size comes from a real store that applies the same log and is never restored from a snapshot. A
-// replica that counts differently after a restart refuses other writes than the model does.
+// sizedStore adds a size in bytes to the model of the store. The model does not track overheads, so
+// the size comes from a real store, counter, which applies the same log and is never restored from
+// a snapshot. If a replica counts differently after a restart, it refuses different writes than the
+// model, and the run fails.
 type sizedStore struct {
 	*model.Store
 	counter *store.Store

@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// drawRedis draws an operation of the Redis protocol, on the same names as those of HTTP.
+// drawRedis draws an operation of the Redis protocol, on the same names that the operations of the
+// HTTP API use.
 func (s *Store) drawRedis(stack int, read bool) []byte {
 	now := s.log.Context()
 	d := model.RedisDrawer{
@@ -25,12 +26,13 @@ func (s *Store) drawRedis(stack int, read bool) []byte {
 	return d.Draw(read)
 }
 
-// sortedQueue is the sorted set for which clients wait. Some also wait for a sorted set under the
-// name of the stack, and must not take the wake-ups of its pops.
+// sortedQueue is the sorted set for which clients wait. Some of these clients also wait for a
+// sorted set that has the name of the awaited stack. They must not consume the wake-ups that are
+// meant for pops of that stack.
 const sortedQueue = "sorted queue"
 
-// drawForQueue draws a write that fills the stack for which clients wait, or waits for it. No
-// client fills the other list that some wait for.
+// drawForQueue draws a write that fills the stack for which clients wait, or that waits for its
+// items. Some writes also wait for the list "empty", which no client fills.
 func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
 	push := native.Push{Stack: queue, Values: [][]byte{s.Value()}}
 	pop := native.Pop{Stack: queue, Count: 1, End: keyspace.Bottom}

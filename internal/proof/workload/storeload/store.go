@@ -1,4 +1,7 @@
-// Package storeload is the simulator's workload for the store.
+// Package storeload is the simulator's workload for the store. It implements workload.Store.
+//
+// Functions whose names begin with draw choose requests, or parts of them, at random from the run's
+// seed. Those that begin with mark count the states that a run has reached: see workload.Mark.
 package storeload
 
 import (
@@ -25,11 +28,11 @@ type Store struct {
 
 	operations []*execution.Operation // see operationsOf
 
-	version uint64 // of the cluster, at the last call of Observe
-	index   uint64 // of the log, likewise
+	version uint64 // the cluster version at the last call of Observe
+	index   uint64 // the log index at that call
 
 	hadVersion12 bool // a command was applied under cluster version 12
-	hadVersion14 bool // likewise
+	hadVersion14 bool // a command was applied under cluster version 14
 
 	hasDrawnBacklog bool // see drawBacklog
 }
@@ -63,7 +66,7 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 		r.Encoded = s.drawRedis(name, read)
 	}
 	if !read && isLuaScript(r.Encoded) {
-		r.TrialReply = execution.MaxReplyBytes // no reply reaches it
+		r.TrialReply = execution.MaxReplyBytes // no reply is that large
 	}
 	return r
 }

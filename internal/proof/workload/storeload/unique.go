@@ -13,7 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// uniqueNames are few, so that pushes meet them in every state. Some are prefixes of others.
+// uniqueNames are the names of unique jobs. They are few, so that pushes find a job of the same
+// name in every state. Some are prefixes of others.
 var uniqueNames = []string{"u", "u\x00", "u1", "ü", "v", "w"}
 
 // drawUniqueFields may set the fields of unique jobs that the cluster version has.
@@ -56,7 +57,8 @@ func (s *Store) drawNames(c *native.Push) {
 	}
 }
 
-// drawUniqueName prefers reserved, delayed and done jobs, because those states are rare.
+// drawUniqueName draws the name of a unique job of a stack. It prefers reserved, delayed and done
+// jobs, because those states are rare.
 func (s *Store) drawUniqueName(stack string) string {
 	all := []string{pick(s, uniqueNames...)}
 	k := s.Model.Stack(s.log.Index, stack)
@@ -90,7 +92,7 @@ var stateMarks = map[keyspace.JobState]workload.Mark{
 	keyspace.JobRemoved:  workload.FoundRemoved,
 }
 
-// markPush notes what a unique push has met in its stack.
+// markPush counts the marks for the outcome of a push with unique names.
 func (s *Store) markPush(c *native.Push, r execution.Reply) {
 	if len(c.Uniques) > 1 {
 		isRepeated := len(slices.Compact(slices.Sorted(slices.Values(c.Uniques)))) < len(c.Uniques)
@@ -110,7 +112,8 @@ func (s *Store) markPush(c *native.Push, r execution.Reply) {
 	s.reachIf(!r.Duplicate && c.KeepMs > 0, workload.NameKept)
 }
 
-// markExpiredNames notes the kept names that have expired since the last call of Observe.
+// markExpiredNames counts a mark for each kept name that has expired since the last call of
+// Observe.
 func (s *Store) markExpiredNames() {
 	for _, name := range s.Names {
 		if k := s.Model.Stack(s.index, name); k != nil {
