@@ -34,9 +34,9 @@ func (s *Store) usesJobGroups() bool {
 	return s.JobGroups && !s.StacksOnly && s.log.Version >= api.JobGroupsSince
 }
 
-// drawGroupFields may set the job-group fields of an argument, if the run and the cluster version
-// have job groups.
-func (s *Store) drawGroupFields(a operation.Argument) {
+// drawJobGroupFields may set the job-group fields of an argument, if the run and the cluster
+// version have job groups.
+func (s *Store) drawJobGroupFields(a operation.Argument) {
 	if !s.usesJobGroups() {
 		return
 	}

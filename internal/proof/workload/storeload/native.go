@@ -110,7 +110,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 		case *operation.Match:
 			*v = pick(s, operation.Anything, operation.Missing, operation.Present)
 		case *uint64:
-			if f.Name == "group_concurrency" { // see drawGroupFields
+			if f.Name == "group_concurrency" { // see drawJobGroupFields
 				continue
 			}
 			if !strings.HasSuffix(f.Name, "backoff_ms") {
@@ -138,7 +138,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 		}
 	}
 	s.drawUniqueFields(a)
-	s.drawGroupFields(a)
+	s.drawJobGroupFields(a)
 	if c, isLimit := a.(*native.SetLimit); isLimit {
 		c.Limit = s.drawLimit(name)
 	}

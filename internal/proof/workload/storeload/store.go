@@ -161,7 +161,7 @@ func (s *Store) Queries() iter.Seq2[string, []byte] {
 func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markLease(result.Reply)
 	s.markJob(command, result.Reply)
-	s.markGroup(command, result.Reply)
+	s.markConsumerGroup(command, result.Reply)
 	s.markLimits(command, result)
 	s.markJobGroups(command, result)
 	s.markUpgrade()

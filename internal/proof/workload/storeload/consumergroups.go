@@ -90,7 +90,7 @@ func (s *Store) Undelivered(index uint64, group string) uint64 {
 	return s.Model.Undelivered(index, groupStream, strings.TrimPrefix(group, ":"))
 }
 
-func (s *Store) markGroup(command, reply []byte) {
+func (s *Store) markConsumerGroup(command, reply []byte) {
 	o := store.WriteOf(command)
 	r, err := execution.DecodeReply(reply)
 	if o == nil || err != nil || len(r.Values) == 0 {
