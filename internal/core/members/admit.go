@@ -8,12 +8,12 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// maxVacant is how many IDs may be vacant, because each configuration lists them all.
+// maxVacant limits the number of vacant IDs, because each configuration lists them all.
 const maxVacant = 64
 
 // invite reserves an ID for the next incarnation that asks to join under it.
 func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
-	if q.Node == 0 { // the request was meant for a waiting node, and has not become its join
+	if q.Node == 0 { // the request names a waiting node, but was not converted to an AdminJoin
 		return nil, Refuse(api.CodeBadCommand, "a reservation needs a node ID of at least 1")
 	}
 	if IsMember(c.Members, q.Node) {
@@ -33,7 +33,8 @@ func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
 }
 
 // admit makes a joiner a learner, which receives the log and counts in no majority. If the joiner
-// has a predecessor, admit dismisses that instead, and leaves its ID vacant for the next call.
+// has a predecessor, admit only dismisses the predecessor, and leaves its ID vacant. The next call
+// can then admit the joiner.
 func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	if earlier, found := predecessor(q, c, f); found {
 		return dismiss(earlier.Node, vacateID, c, f)
@@ -64,14 +65,17 @@ func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 	return draft(c.Voters, with(c.Learners, node), r), nil
 }
 
-// predecessor returns the member whose admission a joiner may take over. That is an earlier start
-// of the joiner's directory, or of a copy, which has the joiner's ID or name and is not confirmed.
+// predecessor returns the member whose admission a joiner may take over. Such a member has the
+// joiner's ID or name, is not confirmed, and is an earlier start of the joiner's directory or of a
+// copy of that directory.
 //
-// The leader may lack the confirmation of a member that has been down since the leader's process
-// started. A copy can then take the place of a founder, if it was made after that founder had met
-// another, of a learner that is not promoted yet, and before cluster version 8 also of a non-voter.
-// A leader of release 0.6 dismisses no predecessor, so a node that has crashed during its join then
-// needs `member replace`.
+// The leader may not know that a member is confirmed, if the member has been down since the
+// leader's process started. A copy of its directory can then take its place. This affects a founder
+// (if the copy was made after it had met another founder), a learner that is not promoted yet, and
+// before cluster version 8 also a non-voter.
+//
+// A leader of release 0.6 dismisses no predecessor. Under such a leader, a node that has crashed
+// during its join needs `member replace`.
 func predecessor(q api.AdminRequest, c *Configuration, f *Facts) (held Entry, found bool) {
 	held, _ = c.Roster.Holder(q.Node)
 	if q.Node == 0 {

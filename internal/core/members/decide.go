@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Decide returns the configuration to which a request leads, or why the leader refuses it. If it
-// returns neither, the request has been carried out already.
+// Decide returns the configuration that results from a request, or the reason why the leader
+// refuses the request. If both results are nil, the request has been carried out already.
 //
 // A join may need two changes. If the result does not list the joiner, the caller must commit it,
 // and then call Decide again.
@@ -19,7 +19,8 @@ func Decide(q api.AdminRequest, f *Facts) (*raft.Members, *Refusal) {
 	if refusal := checkRelease(q, f.Rules); refusal != nil {
 		return nil, refusal
 	}
-	// Announcements come first, so that a joiner cannot take a name that a member has announced.
+	// Put the names that members have announced in their handshakes into the roster first, so that a
+	// joiner cannot take one of them.
 	current := f.announced()
 	next, refusal := apply(q, current, f)
 	if next == nil {
@@ -40,7 +41,8 @@ func Decide(q api.AdminRequest, f *Facts) (*raft.Members, *Refusal) {
 func Validate(q api.AdminRequest) *Refusal {
 	switch q.Op {
 	case api.AdminAdd:
-		// With an address and no node ID, the request means a waiting node, and becomes an AdminJoin.
+		// A request with an address and no node ID refers to a node that waits to be added. It is later
+		// converted to an AdminJoin.
 		if q.Node == 0 && q.Peer == "" || !Valid("", q.Peer) || len(q.Name) > MaxNameBytes {
 			return Refuse(api.CodeBadCommand, "a member needs a node ID of at least 1 and a peer address")
 		}
@@ -66,7 +68,8 @@ func checkRelease(q api.AdminRequest, rules Rules) *Refusal {
 	return Refuse(api.CodeMemberUnreachable, "%s", detail).transientIf(true) // see Rules.Required
 }
 
-// apply runs the rules of a valid request's operation. The result lacks its Directory.
+// apply runs the rules for the operation of a valid request. The caller must fill in the result's
+// Directory, which is the encoded roster.
 func apply(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	switch q.Op {
 	case api.AdminAdd:
@@ -93,7 +96,7 @@ func checkFormat(current, next Roster, rules Rules) *Refusal {
 	return rules.TooEarly().transientIf(rules.NamesSoon)
 }
 
-// draft returns a configuration that is not joint, and lacks its Directory.
+// draft returns a non-joint configuration whose Directory (the encoded roster) is not set yet.
 func draft(voters, learners []raft.NodeID, r Roster) *Configuration {
 	m := raft.Members{
 		Voters:   slices.Sorted(slices.Values(voters)),

@@ -34,7 +34,7 @@ func dismiss(node uint64, d disposal, c *Configuration, f *Facts) (*Configuratio
 	return draft(voters, without(c.Learners, node), r), nil
 }
 
-// dismissAbsent is dismiss for an ID that is not a member's.
+// dismissAbsent handles the dismissal of a node ID that is not in the configuration.
 func dismissAbsent(node uint64, d disposal, c *Configuration) (*Configuration, *Refusal) {
 	_, wasMember := c.Roster.Holder(node)
 	isVacant := c.Roster.Vacant(node)
@@ -57,7 +57,8 @@ func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
 		return Refuse(api.CodeUnsafeChange, "node %d is the last voter, and a cluster needs at least "+
 			"one: add another node first", node)
 	}
-	// A new leader counts every follower as responding until an election timeout has passed.
+	// A new leader counts every follower as responding until an election timeout has passed. So also
+	// require Match > 0, which shows that the follower has answered this leader.
 	responding := count(voters, func(id raft.NodeID) bool {
 		p, _ := progressOf(&f.Raft, id)
 		return f.responds(id) && (id == f.Raft.ID || p.Match > 0)
@@ -72,12 +73,14 @@ func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
 	return refusal.transientIf(count(voters, f.responds) >= needed)
 }
 
-// dismissOnRequest is dismiss for an operator. If the member is an available voter, a majority of
-// the remaining voters must be available too, or every write would wait for one of them. Any other
-// member helps no write, so it can always be replaced.
+// dismissOnRequest dismisses a member at an operator's request, with one more check than dismiss.
+// If the member is an available voter, a majority of the remaining voters must be available too, or
+// every write would wait for one of them. Writes do not depend on any other member, so its
+// dismissal skips this check.
 //
-// The request waits only for voters that run. If too many are down, the operator has probably named
-// the wrong node.
+// The refusal is transient, so the request waits for voters that are running but not available yet.
+// It does not wait if too many voters are down, because the operator has then probably named the
+// wrong node.
 func dismissOnRequest(
 	node uint64, d disposal, c *Configuration, f *Facts,
 ) (*Configuration, *Refusal) {
@@ -102,9 +105,9 @@ func IsDismissal(q api.AdminRequest) bool {
 	return q.Op == api.AdminRemove || q.Op == api.AdminReplace
 }
 
-// CheckOvertaken refuses a waiting dismissal of a node if another member has been dismissed between
-// two committed configurations. The operator has judged a cluster that no longer exists, and the
-// other dismissal may have been the correction of this one.
+// CheckOvertaken refuses a waiting request to dismiss node if another member was dismissed between
+// the committed configurations before and now. The operator's decision was based on a membership
+// that has changed since, and the other dismissal may have been meant to correct this request.
 func CheckOvertaken(node uint64, before, now *Configuration) *Refusal {
 	hasLeft := func(id raft.NodeID) bool {
 		held, _ := before.Roster.Holder(uint64(id))
@@ -121,7 +124,7 @@ func CheckOvertaken(node uint64, before, now *Configuration) *Refusal {
 }
 
 // replace dismisses the incarnation that a request names, and makes its ID vacant. The request may
-// arrive late or twice, so it spares any other incarnation.
+// arrive late or twice, so replace does nothing if another incarnation holds the ID.
 func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	held, hasHolder := c.Roster.Holder(q.Node)
 	switch {
@@ -133,7 +136,8 @@ func replace(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *R
 	return dismissOnRequest(q.Node, vacateID, c, f)
 }
 
-// RefuseNewHolder refuses to replace an incarnation that the caller cannot have meant.
+// RefuseNewHolder returns the refusal to replace a node whose current incarnation may have joined
+// after the replacement was requested.
 func RefuseNewHolder(node uint64) *Refusal {
 	return Refuse(api.CodeMemberExists, "node %d may have joined since the replacement was "+
 		"requested, and stays: request it again only if this data directory is lost too", node)
@@ -163,14 +167,15 @@ func repair(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Re
 		return nil, nil
 
 	// A connected member is not damaged: the request is late, or comes from a copy of its directory.
-	// A member that only counts as responding may have restarted quickly, or this leader is new.
+	// If the member is not connected but still counts as responding, it may have restarted quickly, or
+	// this leader is new. The refusal is then transient.
 	case f.isConnected(id) || f.responds(id):
 		refusal := Refuse(api.CodeMemberExists, "the leader, node %d, is still in contact with a "+
 			"healthy node %d; if this directory is a copy, stop this process", f.Raft.ID, q.Node)
 		return nil, refusal.transientIf(!f.isConnected(id))
 
-	// Without a majority, the change could be neither committed nor undone. Each of the two counts
-	// notices some failures before the other does.
+	// Without a majority, the change could be neither committed nor undone. Check both connections and
+	// responses, because each shows some failures sooner than the other.
 	case 2*connected <= len(c.Voters):
 		return nil, Refuse(api.CodeUnsafeChange, "only %d of %d voters are connected to the leader",
 			connected, len(c.Voters))

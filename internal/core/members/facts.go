@@ -8,33 +8,35 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Facts is all that a leader knows when it decides a change of the members.
+// Facts holds the leader's state from which Decide decides a membership change.
 type Facts struct {
 	Raft  raft.Status // has the configuration in force, and each follower's progress
 	Rules Rules
 	Peers Peers
 
-	QuietTicks int           // a follower responds if the leader has heard it within so many ticks
+	// QuietTicks is the longest silence, in ticks, after which a follower still counts as responding.
+	QuietTicks int
 	Applied    []raft.NodeID // the learners that have applied the log: see Promoter.HasApplied
 
-	Available []raft.NodeID // the voters that would help a write now: see health.Tracker
-	// KnowsUnavailable is false while the leader is so new that any other voter may be available too.
+	Available []raft.NodeID // the voters that can acknowledge a write now: see health.Tracker
+	// KnowsUnavailable is false while the leader is so new that a voter which is missing from
+	// Available may be available all the same.
 	KnowsUnavailable bool
 }
 
-// Peers is what a node knows of the members from outside the log.
+// Peers holds a node's information about the members that does not come from the log.
 type Peers struct {
 	Contacts []Contact              // including one for the node itself
-	Founders []storage.PeerIdentity // with the addresses that they advertised at the time
+	Founders []storage.PeerIdentity // with the addresses that they advertised at the founding
 }
 
-// Contact is what a node has announced in its last handshake.
+// Contact holds the values that a node has announced in its last handshake.
 type Contact struct {
 	Node        uint64
 	Incarnation string
 	Address     string
 	Name        string
-	Supports    uint64 // the highest cluster version of its release
+	Supports    uint64 // the highest cluster version that its release supports
 	Connected   bool
 	TookPart    bool // it belonged to the cluster at that handshake
 	HasRESP     bool // it has a Redis port
@@ -60,8 +62,9 @@ func (p *Peers) founder(e Entry) (storage.PeerIdentity, bool) {
 	return storage.PeerIdentity{}, false
 }
 
-// Recorded returns the address on record for an incarnation: that in the roster, or else the one
-// that it advertised as a founder. The first configuration has no addresses.
+// Recorded returns the address on record for an incarnation: its address in the roster, or else the
+// address that it advertised as a founder. The fallback is needed because the first configuration
+// has no addresses.
 func (p *Peers) Recorded(e Entry) string {
 	founder, _ := p.founder(e)
 	return cmp.Or(e.Peer, founder.Peer)
@@ -78,8 +81,9 @@ func (p *Peers) hasMoved(e Entry) bool {
 	return advertised != "" && recorded != "" && advertised != recorded
 }
 
-// News returns what the members have announced that the configuration in force lacks, or "". The
-// leader records it with an api.AdminRecord.
+// News describes a change that a member has announced, such as a new address, and that the
+// configuration in force does not have yet. It returns "" if there is none. The leader records the
+// change with an api.AdminRecord.
 func (f *Facts) News(inForce *Configuration) string {
 	announced := f.announce(inForce)
 	news := ""
@@ -105,9 +109,9 @@ func (f *Facts) announced() *Configuration {
 	return c
 }
 
-// announce returns a roster with the names that the connected members were started with, and with
-// the non-voters confirmed that have taken part. A member keeps its name if the new one has an
-// owner.
+// announce returns the roster of c, updated from the members' handshakes. Each connected member
+// gets the name that it was started with, unless that name is taken. Each non-voter that has
+// presented itself as a member (Contact.TookPart) is marked as confirmed.
 func (f *Facts) announce(c *Configuration) Roster {
 	r := c.Roster
 	for _, id := range c.All() {
@@ -137,7 +141,7 @@ func (f *Facts) responds(id raft.NodeID) bool {
 	return id == f.Raft.ID || found && p.QuietTicks <= f.QuietTicks
 }
 
-// progressOf returns what a leader knows of a follower's log.
+// progressOf returns the leader's replication progress for a follower.
 func progressOf(s *raft.Status, id raft.NodeID) (p raft.Progress, found bool) {
 	at := slices.IndexFunc(s.Progress, func(p raft.Progress) bool { return p.ID == id })
 	if at < 0 {

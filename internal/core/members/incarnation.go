@@ -16,9 +16,9 @@ import (
 //	counter (4 bytes)      higher at each start
 //	random part (4 bytes)  different for copies that have been started equally often
 //
-// A node that crashes in the middle of its join therefore returns under another incarnation. By the
-// stem, the leader recognizes the admission of the earlier start, and lets the later one take it
-// over. By the counter, a delayed request of the earlier start cannot take it back.
+// A node that crashes in the middle of its join therefore returns under another incarnation. The
+// stem lets the leader recognize the admission of the earlier start, and give that admission to the
+// later start. The counter keeps a delayed request of the earlier start from taking it back.
 
 const stemDigits = 16
 

@@ -13,9 +13,9 @@ import (
 // A name belongs to a node ID, not to an incarnation. The ID keeps it while it waits for a
 // replacement, and gives it up when the member is removed or the replacement is canceled.
 
-// CheckName returns an error unless a member may have this name. A name cannot be mistaken for a
-// node ID, and is one visible word wherever it is printed. The error continues a sentence that
-// begins with the name.
+// CheckName returns an error unless a member may have this name. A valid name cannot be mistaken
+// for a node ID, and prints as one visible word. The error's text has no subject: the caller puts
+// the name before it.
 func CheckName(name string) error {
 	invisible := func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) }
 	switch {
@@ -29,7 +29,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Owner returns the newest entry of the member or the vacant node ID that has a name.
+// Owner finds the member or vacant node ID that has the given name, and returns its newest entry.
 func (r Roster) Owner(m raft.Members, name string) (Entry, bool) {
 	for i, e := range r {
 		newest := i+1 == len(r) || r[i+1].Node != e.Node

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// OriginOf returns the restored data that a node has, or that its cluster began with.
+// OriginOf returns the origin in a hello. It identifies the restored data that the sender has, or
+// that the sender's cluster began with.
 func OriginOf(h wire.Hello) storage.Origin {
 	return storage.Origin{
 		Cluster: h.Origin, Index: raft.Index(h.OriginIndex), Term: raft.Term(h.OriginTerm),
@@ -23,22 +24,25 @@ func ValidOrigin(o storage.Origin) bool {
 	return o.IsZero() || err == nil && len(id) == 16 && o.Index < 1<<62 && o.Term < 1<<62
 }
 
-// Admitted returns raft.Config.Admitted for a directory. In a restored cluster it is at least the
-// index of the snapshot with the restored data. So a node without that data never campaigns, and no
-// node votes for a candidate without it, however many of the directories are empty.
+// Admitted returns the value of raft.Config.Admitted for a directory. In a restored cluster it is
+// at least the index of the snapshot with the restored data. So a node without that data never
+// campaigns, and no node votes for a candidate without it, however many of the directories are
+// empty.
 func Admitted(id storage.Identity) raft.Index {
 	return max(raft.Index(id.Admitted), id.Origin.Base().Index)
 }
 
 // CheckOrigin refuses two nodes that cannot be in one cluster because one of them has restored
-// data. Both compute the same verdict, and it names both. A node with an empty directory fits any
-// data of its own service.
+// data. Both nodes compute the same verdict, and its message names both. A node with an empty
+// directory is compatible with any restored data of the service that it runs.
 func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 	if b.Node < a.Node {
 		a, b = b, a
 	}
 	if a.Origin == "" || b.Origin != "" && b.Origin == a.Cluster {
-		a, b = b, a // a has restored data; if one is restored from the other, it is a
+		// Make a the node with restored data. If one node was restored from the other's cluster, a is the
+		// restored one.
+		a, b = b, a
 	}
 	if a.Origin == "" {
 		return wire.HelloReply{}
@@ -70,8 +74,8 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 }
 
 // adviseChoice returns the advice for a node with restored data that has met a node of another
-// cluster. That cluster may have the only copy of the writes after the backup. So while the
-// restored data has not formed a cluster, the way that keeps those writes comes first.
+// cluster. That cluster may have the only copy of the writes after the backup. So if the restored
+// node has not formed a cluster yet, the advice begins with the option that keeps those writes.
 func adviseChoice(restored, other wire.Hello) string {
 	advice := fmt.Sprintf("To add node %d to the restored cluster, without the writes that only its "+
 		"own cluster has, stop it, move its directory away, and start it again", other.Node)

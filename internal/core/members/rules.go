@@ -6,9 +6,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Rules is what a cluster version allows. No other code about members compares versions.
+// Rules lists the membership features that a cluster version allows, so that other code can test a
+// field instead of comparing versions.
 type Rules struct {
-	Version       uint64 // as applied; 0 before the first entry
+	Version       uint64 // the applied cluster version; 0 before the first entry
 	Names         bool   // the roster has names and non-voters, and waiting nodes can be added
 	Confirmations bool   // the roster has Entry.Confirmed
 	Founding      bool   // a hello may have a list of founders
@@ -16,9 +17,11 @@ type Rules struct {
 	// Required is the version that a joiner must support. It may be above Version, because the leader
 	// may have raised the version in an entry that is not applied yet.
 	Required uint64
-	// NamesSoon is set if Names may be about to hold: in a new cluster, or during such a raise.
+	// NamesSoon is set if Names may be about to become true: the cluster is new, or the leader has
+	// raised the version far enough in an entry that may not be applied yet.
 	NamesSoon bool
-	// NamedReplacements is set if a replacement must name its incarnation. Only release 0.1 does not.
+	// NamedReplacements is set if a request to replace a member must name the member's incarnation.
+	// Only release 0.1 sends such requests without one.
 	NamedReplacements bool
 }
 
@@ -26,7 +29,8 @@ type Rules struct {
 // supports.
 func RulesOf(version uint64) Rules { return LeaderRules(version, version) }
 
-// LeaderRules returns the rules of a leader that has applied one version, and requires another.
+// LeaderRules returns the rules of a leader that has applied the cluster version applied, and
+// requires joiners to support the version required.
 func LeaderRules(applied, required uint64) Rules {
 	return Rules{
 		Version:           applied,
@@ -39,7 +43,8 @@ func LeaderRules(applied, required uint64) Rules {
 	}
 }
 
-// TooEarly refuses a name or a non-voter in a cluster whose version has neither.
+// TooEarly returns the refusal of a name or a non-voter in a cluster whose version is too old for
+// them.
 func (r Rules) TooEarly() *Refusal {
 	return Refuse(api.CodeNeedsUpgrade, "non-voters and names of members need cluster version %d, "+
 		"but this cluster is at version %d: upgrade all nodes, and run them without --hold-upgrades",
