@@ -10,9 +10,9 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// locate returns the address at which to dial a node, or "" if it is not to be dialed. That is the
-// route that a search has found, or else the address that the node advertises, or else the one on
-// record.
+// locate returns the address at which to dial a node, or "" if it is not to be dialed. It prefers
+// the address that a search has found, then the address that the node advertises, and then the
+// recorded address.
 func (m *Membership) locate(node uint64, found search.Route) string {
 	c, config := m.contact(node), m.configuration()
 	held, _ := config.Roster.Holder(node)
@@ -30,7 +30,8 @@ func (m *Membership) locate(node uint64, found search.Route) string {
 	case found.Awaited != "":
 		return ""
 
-	// A leader must reach a learner that it has just admitted, so the configuration in force counts.
+	// Use the configuration in force, and not the applied one, because a leader must reach a learner
+	// that it has just admitted.
 	case m.inForce != nil && members.IsMember(m.inForce.Members, node):
 		return cmp.Or(route, advertised, recorded)
 
@@ -38,12 +39,13 @@ func (m *Membership) locate(node uint64, found search.Route) string {
 	case c.connected:
 		return cmp.Or(route, advertised)
 
-	// The dial wakes a waiting node, which may have taken the place of the former holder.
+	// Dial a vacant ID too, which wakes a node that waits to be added. That node may be at the address
+	// of the ID's former holder.
 	case config.Roster.Vacant(node):
 		vacancy := config.Roster.Newest(node)
 		return cmp.Or(route, vacancy.Peer, held.Peer, m.config.Cluster[node], recorded)
 	}
-	// A new member dials the addresses of its grant until its log lists the members.
+	// Until its log lists the members, a new member dials the addresses that it received in its grant.
 	return found.Address
 }
 
@@ -55,7 +57,8 @@ func (m *Membership) recordedAddress(e members.Entry) string {
 	return peers.Recorded(e)
 }
 
-// appendPeers appends the addresses that are new, and are not this node's own.
+// appendPeers appends to list each address that it does not have yet and that is not this node's
+// own, up to a length of maxAddresses.
 func (m *Membership) appendPeers(list []string, addresses ...string) []string {
 	for _, a := range addresses {
 		isOwn := a == m.config.Hello.Peer || a == m.config.Cluster[m.identity.Node]
@@ -66,17 +69,19 @@ func (m *Membership) appendPeers(list []string, addresses ...string) []string {
 	return list
 }
 
-// isDialFrom reports whether a node of a cluster has sent a valid hello that is meant for this one.
+// isDialFrom reports whether h is a valid hello that comes from a node of the given cluster and is
+// addressed to this node.
 func (m *Membership) isDialFrom(cluster string, h wire.Hello) bool {
 	return h.Cluster == cluster && h.To == m.identity.Node && members.Valid(h.Incarnation, h.Peer)
 }
 
-// addDialer adds a dialer's address to a list that this node asks in turn, and in which it has
-// reached the position next. The new address follows that position, because the others may be out
-// of date.
+// addDialer adds the address of the peer that has dialed with hello h to list. This node tries the
+// addresses of list one after another, and has reached the index next. The new address goes right
+// after that index, because the other addresses may be out of date.
 //
-// A dialer that has moved again replaces its own earlier address. So a removed member, which this
-// node cannot tell from a current one, takes one place in the list, and displaces no other address.
+// If the same peer has dialed before from another address, the new address replaces that one. So a
+// removed member, which this node cannot tell from a current one, takes only one place in the list,
+// and displaces no other address.
 func (m *Membership) addDialer(list []string, next int, h wire.Hello) []string {
 	if len(m.appendPeers(slices.Clip(list), h.Peer)) == len(list) {
 		return list
@@ -122,9 +127,9 @@ func (m *Membership) updateDials() {
 	}
 }
 
-// preferListed asks the addresses that --cluster gives for the other founders, where these differ
-// from the recorded ones, before it dials those founders. An operator may have built tunnels
-// between them.
+// preferListed probes the --cluster address of each other founder, if it differs from the recorded
+// address. The node waits for that probe before it dials the founder. The addresses may differ
+// because an operator has set up tunnels between the founders.
 func (m *Membership) preferListed() {
 	for _, founder := range m.identity.Peers {
 		listed := m.config.Cluster[founder.Node]

@@ -9,9 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// A joiner may ask any member. That member calls JoinRequest, relays the result to the leader
-// (host.Host.Administer), and passes the leader's reply to JoinReply. The request of a quarantined
-// node for its repair takes the same path.
+// A joiner may send its request to any member. That member calls JoinRequest, relays the result to
+// the leader (host.Host.Administer), and passes the leader's reply to JoinReply. A quarantined
+// node's repair request takes the same path.
 
 // JoinRequest returns the request to relay to the leader for a joiner with this hello, or the
 // verdict with which this node refuses it.
@@ -22,7 +22,9 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	switch {
 	case m.startup != nil:
 		return q, m.refuseDuringStartup(h)
-	case m.joining != nil: // its status would quote the joiner's, which would quote this answer
+	// Give no details: this node's status may quote the joiner's status, which would quote this answer
+	// again.
+	case m.joining != nil:
 		return q, refuse(wire.HelloNotNow, "it has not joined a cluster either")
 	case h.Features&wire.FeatureRepair != 0:
 		return api.AdminRequest{Op: api.AdminRepair, Node: h.Node, Incarnation: h.Incarnation}, verdict
@@ -47,8 +49,9 @@ func (m *Membership) checkJoinerData(h wire.Hello) wire.HelloReply {
 	return verdict
 }
 
-// checkCopy refuses a joiner that presents the incarnation of a confirmed member. It is a copy of
-// that member's directory, which a release up to 0.6 has created.
+// checkCopy refuses a joiner that presents the incarnation of a confirmed member. Such a joiner
+// runs on a copy of that member's directory, and the directory was created by release 0.6 or
+// earlier.
 func (m *Membership) checkCopy(h wire.Hello) wire.HelloReply {
 	peers := m.peers()
 	e, listed := m.applied.Roster.FindIncarnation(h.Incarnation)
@@ -60,8 +63,9 @@ func (m *Membership) checkCopy(h wire.Hello) wire.HelloReply {
 		"joined: start this node with an empty directory", e.Node)
 }
 
-// checkVersion refuses a name or a non-voter before their cluster version. This node must do that,
-// because the leader may run an older release, which would ignore both.
+// checkVersion refuses a joiner with a name, or a non-voter, if the cluster version is too old for
+// it. The relaying node must check this, because the leader may run an older release, which would
+// ignore both fields.
 func (m *Membership) checkVersion(q api.AdminRequest) wire.HelloReply {
 	if m.rules.Names || q.Name == "" && !q.NonVoter {
 		return wire.HelloReply{}
@@ -79,15 +83,16 @@ func (m *Membership) joinRequestOf(h wire.Hello) api.AdminRequest {
 		Op: api.AdminJoin, Node: h.Node, Peer: h.Peer, Incarnation: h.Incarnation, Knows: h.Supports(),
 		Name: h.Name, NonVoter: h.NonVoter,
 	}
-	// A name must not keep a member from being repaired or replaced. It is registered later.
+	// The cluster version allows no names yet. Drop the name, so that it does not block the repair or
+	// replacement of a member. It is registered later.
 	if _, wasMember := m.applied.Roster.Holder(h.Node); wasMember && !m.rules.Names {
 		q.Name = ""
 	}
 	return q
 }
 
-// joinRequestFor returns the join request of the node that an operator wants to add. The leader has
-// found that node's hello at the given address.
+// joinRequestFor converts an operator's request add into the join request of the node to be added.
+// h is the hello that the leader has received from the address add.Peer.
 func (m *Membership) joinRequestFor(
 	add api.AdminRequest, h wire.Hello,
 ) (api.AdminRequest, *members.Refusal) {

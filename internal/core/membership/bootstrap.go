@@ -12,11 +12,12 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// The nodes of --cluster are the founders. Each meets all the others, agrees with them on their
-// incarnations (lineup.go), and stores the cluster ID that follows from these before it votes
-// (docs/adr/0007-first-start.md).
+// The nodes of --cluster are the founders. Each founder connects to all the others, and agrees with
+// them on their incarnations (lineup.go). It derives the cluster ID from these incarnations, and
+// stores the ID before it votes (docs/adr/0007-first-start.md).
 
-// ErrWouldErase ends the nodes of a new cluster, because its empty state would replace a database.
+// ErrWouldErase stops the founders of a new cluster, because the cluster's empty state would
+// replace an existing database.
 var ErrWouldErase = errors.New("the nodes have empty data directories, and would form a new " +
 	"cluster with an empty state")
 
@@ -28,7 +29,7 @@ func (m *Membership) beginBootstrap() {
 	m.bootstrap = storage.NewBootstrap(self, m.listed())
 }
 
-// checkFounder decides about a peer during the bootstrap.
+// checkFounder returns the verdict on a peer's handshake during the bootstrap.
 func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
 	switch {
 	case !slices.Contains(m.listed(), h.Node):
@@ -50,13 +51,14 @@ func (m *Membership) meetFounder(h wire.Hello) {
 	founder := storage.PeerIdentity{Node: h.Node, Incarnation: h.Incarnation, Peer: h.Peer}
 	isNew, _ := m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
 	if isNew && m.Hello().Lineup != "" {
-		m.hangUpAll() // the next handshakes show the lineup
+		m.hangUpAll() // reconnect, so that the new handshakes carry the lineup
 	}
 	m.formCluster()
 }
 
-// formCluster goes on towards the new cluster, once this node has met all founders. It does not if
-// one of them has formed another cluster, with an earlier incarnation of some founder.
+// formCluster takes the next step in forming the cluster, once this node has met all founders. It
+// does nothing if a founder has already formed another cluster, with an earlier incarnation of some
+// founder.
 func (m *Membership) formCluster() {
 	if m.bootstrap == nil || m.saving != nil || !m.begun || !m.bootstrap.Complete() {
 		return
@@ -73,7 +75,7 @@ func (m *Membership) formCluster() {
 	m.agreeOnLineup(id)
 }
 
-// onFormed follows once the new cluster is durable.
+// onFormed runs once the identity with the new cluster's ID is durable.
 func (m *Membership) onFormed() {
 	id := &m.identity
 	m.foundedNew = id.Origin.IsZero()
@@ -97,8 +99,9 @@ func (m *Membership) peerOutside(cluster string) *contact {
 	})
 }
 
-// protectDatabases returns ErrWouldErase if a founder has a database with a position. Its data
-// directory is probably just not mounted, and the database the only copy.
+// protectDatabases returns ErrWouldErase if a founder's service has a database that records a log
+// position, and so holds data of an earlier cluster. That founder's data directory is probably just
+// not mounted, and the database may be the only copy of the data.
 func (m *Membership) protectDatabases() error {
 	var holders []uint64
 	for _, node := range m.listed() {

@@ -12,18 +12,18 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// contact is what this node knows of a peer from handshakes. None of it is replicated.
+// contact holds this node's information about one peer, from handshakes. None of it is replicated.
 type contact struct {
 	node      uint64
-	hello     wire.Hello // of the last handshake that both sides accepted
+	hello     wire.Hello // the peer's hello in the last handshake that both sides accepted
 	http      string     // its HTTP address, from a refused handshake since then
 	heardMs   uint64     // when its last message arrived
 	trusted   bool       // that handshake is valid under this node's present identity
 	connected bool       // it is trusted, and no connection has broken since
 	wiped     bool       // it has come with an empty directory since that handshake
 
-	refusal string         // why it refuses this node; "": it does not, as far as is known
-	code    wire.HelloCode // of that refusal
+	refusal string         // why the peer refuses this node, or "" if no refusal is known
+	code    wire.HelloCode // the code of that refusal
 }
 
 // contact returns the contact with a peer, which it creates if there is none.
@@ -45,7 +45,7 @@ func (m *Membership) findContact(matches func(*contact) bool) *contact {
 	return nil
 }
 
-// Met takes a handshake that both sides have accepted, whichever side dialed.
+// Met records a handshake that both sides have accepted, whichever side dialed.
 func (m *Membership) Met(now uint64, h wire.Hello) {
 	// This node's identity may have changed since it accepted the handshake.
 	trusted := m.Check(now, h).Code == wire.HelloOK
@@ -57,7 +57,7 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 	}
 	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
 	*c = contact{node: h.Node, hello: h, heardMs: now, connected: trusted, trusted: trusted}
-	if !trusted { // it learns the reason at its next handshake
+	if !trusted { // the peer receives the reason in its next handshake
 		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(h.Node))
 		return
 	}
@@ -80,10 +80,10 @@ func (m *Membership) Accepts(now uint64, h *wire.Hello) bool {
 	return true
 }
 
-// Lost takes the news that a connection with a peer has broken.
+// Lost records that a connection with a peer has broken.
 func (m *Membership) Lost(id raft.NodeID) { m.contact(uint64(id)).connected = false }
 
-// Refused takes the verdict of a peer that has refused this node's handshake.
+// Refused handles the verdict of a peer that has refused this node's handshake.
 func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 	if m.hasStoredList() && m.bootstrap != nil && !m.onFounderRefused(uint64(by), r) {
 		return
@@ -96,8 +96,8 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 			return
 		}
 	}
-	// A node without a cluster meets no member. With their addresses in its status, `drystone status`
-	// can ask the members themselves.
+	// Members refuse the handshakes of a node without a cluster. Keep their HTTP addresses for this
+	// node's status anyway, so that `drystone status` can query the members directly.
 	if r.Hello.Node == c.node && m.Hello().Cluster == "" && !m.identity.Restored() {
 		c.http = r.Hello.HTTP
 	}
@@ -106,7 +106,8 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 	}
 	r = m.explainRefusal(r)
 	m.recordRefusal(c, r)
-	// A founder's pledged incarnation is dismissed when an earlier start has begun to take it over.
+	// HelloRemoved also makes a founder join. The leader dismisses the founder's pledged incarnation
+	// (incarnation.go) when an earlier start of this node has begun to join in its place.
 	mustJoin := r.Code == wire.HelloVacant || r.Code == wire.HelloRemoved
 	switch {
 	case mustJoin && m.bootstrap != nil && m.saving == nil:
@@ -125,8 +126,8 @@ func (m *Membership) onPeerQuarantined(c *contact, cause string) {
 	c.code = wire.HelloQuarantined
 }
 
-// isFromOutsider reports whether a refusal says nothing about this node. It comes from a peer that
-// has left the cluster, or from whichever node is at the address of a vacant ID.
+// isFromOutsider reports whether a refusal can be ignored, because it comes from a peer that has
+// left the cluster, or from whichever node is at the address of a vacant ID.
 func (m *Membership) isFromOutsider(node uint64, code wire.HelloCode) bool {
 	if m.inForce == nil {
 		return false
@@ -166,7 +167,8 @@ func (m *Membership) hangUp(c *contact) {
 	m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))
 }
 
-// announcement returns what a peer has announced in its last handshake, or what this node does.
+// announcement returns the values that a peer has announced in its last handshake. For this node's
+// own ID, it returns the values of its current hello.
 func (m *Membership) announcement(node uint64) members.Contact {
 	h, connected := m.Hello(), true
 	if node != m.identity.Node {

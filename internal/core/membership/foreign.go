@@ -10,24 +10,26 @@ import (
 // of its former cluster keep dialing it.
 
 const (
-	// A member dials a peer that refuses it about every second. One call proves nothing: an address
-	// may just have passed from one node to another.
+	// A member redials a peer that refuses it about every second. Require calls over some time,
+	// because a single call may only mean that an address has just passed from one node to another.
 	minCallingMs = 2000
 	maxCallGapMs = 10_000
 )
 
-// foreignCalls are the recent handshakes in which members of another cluster have called this node
-// by its ID.
+// foreignCalls summarizes the recent handshakes that members of another cluster have addressed to
+// this node's ID.
 type foreignCalls struct {
 	cluster         string
 	firstMs, lastMs uint64
 }
 
-// recordForeignCall records a handshake if this node has formed its cluster alone.
+// recordForeignCall records a handshake from another cluster, if this node has formed its own
+// cluster alone.
 func (m *Membership) recordForeignCall(now uint64, h wire.Hello) {
 	id, calls := &m.identity, &m.foreignCalls
 	formedAlone := id.Cluster != "" && id.Admitted == 0 && len(id.Peers) == 1
-	isClusterID := h.Cluster != "" && members.Valid(h.Cluster, "") // it has an incarnation's form
+	// A cluster ID has the same format as an incarnation.
+	isClusterID := h.Cluster != "" && members.Valid(h.Cluster, "")
 	if !formedAlone || h.To != id.Node || h.Cluster == id.Cluster || !isClusterID {
 		return
 	}

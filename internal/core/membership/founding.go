@@ -20,11 +20,12 @@ import (
 //	   ▲          │
 //	   └─ EndCall ┘
 //
-// A proposal is only in memory, and in the node's hello. The node is still a waiting node, and asks
-// the listed addresses for their hellos. A later call may replace the proposal, because discovery
-// may have found more nodes since. Once the node has stored the list, it is a founder for good, and
-// accepts only founders with the same list. A cluster needs a handshake with every founder, so two
-// lists that share a node cannot both form one.
+// A proposal is not stored: it is only in memory, and in the node's hello. The node still waits to
+// be added, and meanwhile fetches the hello of each listed address. A later call of Node.Bootstrap
+// may replace the proposal, because discovery may have found more nodes since. Once the node has
+// stored the list, it is a founder for good, and accepts only founders with the same list. A
+// cluster needs a handshake with every founder, so two lists that share a node cannot both form a
+// cluster.
 
 // maxListBytes bounds an encoded list, so that a hello with it fits wire.MaxHelloBytes.
 const maxListBytes = 4096
@@ -39,7 +40,8 @@ type founding struct {
 	hasCallEnded bool // see EndCall
 }
 
-// Finding describes what a listed address has answered.
+// Finding is the result of comparing this node's list of founders with the answer from one address
+// on that list.
 type Finding struct {
 	Kind   FindingKind
 	Detail string // a sentence for the caller; "" if the node agrees
@@ -52,7 +54,7 @@ type FindingKind uint8
 const (
 	Agrees       FindingKind = iota
 	Pending                  // the node does not answer, or has no list yet
-	Conflicts                // the node cannot found a cluster with this one as it is
+	Conflicts                // the node must be changed before it can found this cluster
 	OtherCluster             // the node is a member of a cluster
 )
 
@@ -65,8 +67,8 @@ func newFounding(sorted []string) *founding {
 }
 
 // Propose offers to found a cluster of the nodes at these addresses. The caller waits until this
-// node has a cluster, or FoundingObstacle makes it give up, and then calls EndCall. A member
-// takes the addresses as hints instead, in case all members have moved.
+// node has a cluster, or gives up because of FoundingObstacle, and then calls EndCall. If this node
+// is a member already, Propose only keeps the addresses as hints, in case all members have moved.
 func (m *Membership) Propose(addresses []string) error {
 	f := newFounding(slices.Sorted(slices.Values(addresses)))
 	switch {
@@ -118,8 +120,9 @@ func (m *Membership) checkProposal(f *founding) error {
 	return nil
 }
 
-// EndCall withdraws a proposal, unless another node shares it and none contradicts it. Such a list
-// still forms the cluster when its last founder starts, without a further call here.
+// EndCall marks the end of a call of Node.Bootstrap. It withdraws the proposal, unless another node
+// has the same list and no node conflicts with it. A proposal that stays can still form the cluster
+// when its last founder starts, without another call at this node.
 func (m *Membership) EndCall() {
 	if !m.isProposing() {
 		return
@@ -130,7 +133,7 @@ func (m *Membership) EndCall() {
 	}
 }
 
-// countAgreeing returns how many of the other listed nodes show this list.
+// countAgreeing returns how many of the other listed nodes have this list in their hellos.
 func (f *founding) countAgreeing() (count int) {
 	for _, address := range f.addresses {
 		if finding, isKnown := f.findings[address]; isKnown && finding.Kind == Agrees {
@@ -145,7 +148,8 @@ func (m *Membership) isProposing() bool { return m.founding != nil && !m.foundin
 // hasStoredList reports whether this node has stored a list, or is storing it.
 func (m *Membership) hasStoredList() bool { return m.founding != nil && m.founding.isStored }
 
-// onProposalAnswered takes the hello at an address, or zero if no node has answered there.
+// onProposalAnswered handles the hello of the node at a proposed address. The hello is zero if no
+// node has answered there.
 func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
 	isOwn := address == m.config.Hello.Peer
 	if !m.isProposing() || isOwn || !slices.Contains(m.founding.addresses, address) {
@@ -158,8 +162,9 @@ func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
 	}
 }
 
-// storeIfAgreed stores the proposed list once all other listed nodes show it. If fewer were enough,
-// these would be bound to a list that the rest may never have.
+// storeIfAgreed stores the proposed list once all other listed nodes have it in their hellos. If a
+// subset were enough, the nodes of that subset would be bound to a list that the others may never
+// propose.
 func (m *Membership) storeIfAgreed() {
 	f := m.founding
 	isJoining := m.saving != nil || m.joining.inFlight
@@ -174,7 +179,7 @@ func (m *Membership) storeIfAgreed() {
 		founder := storage.PeerIdentity{Node: uint64(i + 1), Peer: address}
 		if address == m.config.Hello.Peer {
 			id.Node = founder.Node
-			founder.Incarnation = id.Incarnation // the pledge
+			founder.Incarnation = id.Incarnation // this node's pledge: see incarnation.go
 		}
 		id.Peers = append(id.Peers, founder)
 	}
@@ -195,8 +200,9 @@ func (m *Membership) beginFounding() {
 	m.beginBootstrap()
 }
 
-// onFounderRefused takes the refusal of a handshake while this node has a stored list. It reports
-// whether the refusal concerns this node's own cluster, which has formed without it.
+// onFounderRefused handles a peer's refusal of a handshake while this node has a stored list. It
+// reports whether the peer is a member of the cluster of that list, which has formed without this
+// node.
 func (m *Membership) onFounderRefused(node uint64, r wire.HelloReply) (isOwnCluster bool) {
 	address := m.config.Cluster[node]
 	if address == "" || r.Hello.Incarnation == "" { // not an answer to this node's dial
@@ -212,15 +218,17 @@ func (m *Membership) onFounderRefused(node uint64, r wire.HelloReply) (isOwnClus
 	return false
 }
 
-// recordFinding records what a listed address has answered. A conflict stays on record until the
-// node there agrees, because that node withdraws its list when its own call fails.
+// recordFinding records the finding for a listed address. A Pending finding does not overwrite a
+// conflict: the other node withdraws its list when its own call fails, which would hide the
+// conflict.
 func (m *Membership) recordFinding(address string, h wire.Hello, isOtherCluster bool) {
 	finding := m.classify(address, h, isOtherCluster)
 	before := m.founding.findings[address]
 	if finding.Kind == Pending && before.Kind > Pending {
 		return
 	}
-	if finding.Kind > Pending && finding != before && m.founding.isStored { // no call may be waiting
+	// Log the conflict, because there may be no call of Node.Bootstrap left to return it.
+	if finding.Kind > Pending && finding != before && m.founding.isStored {
 		m.log(health.Warn, "cannot form a cluster", "cause", finding.Detail)
 	}
 	m.founding.findings[address] = finding
@@ -266,7 +274,7 @@ func (m *Membership) classify(address string, h wire.Hello, isOtherCluster bool)
 	return Finding{}
 }
 
-// adviseJoining returns how this node can enter a cluster that exists.
+// adviseJoining returns advice on how to add this node to an existing cluster.
 func (m *Membership) adviseJoining() string {
 	advice := "To add this node, call AddMember at a member. If this node was a member and has lost " +
 		"its data, run `drystone member replace`"
@@ -276,8 +284,8 @@ func (m *Membership) adviseJoining() string {
 	return advice
 }
 
-// FoundingObstacle returns the most severe findings that keep the listed nodes from forming their
-// cluster. It is zero if there is no list.
+// FoundingObstacle returns the most severe reason why the listed nodes have not formed their
+// cluster. The result is zero if this node has no list of founders.
 func (m *Membership) FoundingObstacle() (worst Finding) {
 	if m.founding == nil || m.joining != nil && !m.joining.isWaiting {
 		return worst
@@ -308,7 +316,7 @@ func (m *Membership) FoundingObstacle() (worst Finding) {
 }
 
 // formatConfirmedList describes a node that has stored another list than the wanted one, and gives
-// the two ways out.
+// the two ways to resolve that conflict.
 func formatConfirmedList(list, wanted []string) string {
 	return fmt.Sprintf("has confirmed another list of founders, which %s. Call Bootstrap at %s with "+
 		"exactly these addresses, and add other nodes with AddMember. Or stop the nodes that have "+
@@ -328,7 +336,7 @@ func formatDifference(list, wanted []string) string {
 	return strings.Join(parts, ", and ")
 }
 
-// quoteMissing lists the addresses that are missing from a list.
+// quoteMissing formats the elements of addresses that are not in from, each in quotes.
 func quoteMissing(addresses, from []string) string {
 	var missing []string
 	for _, address := range addresses {

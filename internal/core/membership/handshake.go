@@ -19,7 +19,8 @@ func (m *Membership) Check(now uint64, h wire.Hello) wire.HelloReply {
 		return verdict
 	}
 	m.onDialed(h)
-	if h.Features&wire.FeatureFounder != 0 { // it has just stored the list; do not wait for an inquiry
+	// The peer has stored its list of founders. Use this hello, without waiting for an inquiry.
+	if h.Features&wire.FeatureFounder != 0 {
 		m.onProposalAnswered(h.Peer, h)
 	}
 	if verdict := m.checkIDs(h); verdict.Code != wire.HelloOK {
@@ -64,15 +65,16 @@ func (m *Membership) checkIDs(h wire.Hello) wire.HelloReply {
 		return refuse(wire.HelloWrongNode, "both nodes have ID %d: two nodes were started with the "+
 			"same --id", self)
 	case h.Node == 0 || h.Incarnation == "" || !members.Valid(h.Incarnation, h.Peer):
-		// These would enter the roster, which every node must be able to read for ever.
+		// These values would enter the roster, which every node must always be able to decode.
 		return refuse(wire.HelloVersion, "node %d sent an invalid node ID, data directory ID or peer "+
 			"address in its handshake with node %d", h.Node, self)
 	}
 	return wire.HelloReply{}
 }
 
-// checkOutsider decides, at a member, about a peer that belongs to no cluster. Only a founder that
-// has yet to form the cluster is accepted. HelloVacant makes the peer send a join request.
+// checkOutsider returns a member's verdict on a peer that belongs to no cluster. It accepts only a
+// founder that has yet to form the cluster. The verdict HelloVacant makes the peer send a join
+// request.
 func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 	c, cluster := m.applied, m.identity.Cluster
 	_, isAdmitted := c.Roster.Find(h.Node, h.Incarnation)
@@ -103,9 +105,10 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 		"--join to add it", h.Node, cluster)
 }
 
-// mayBeRestartOf reports whether a peer without a cluster may be a later start of the process that
-// was admitted. A start usually has a later incarnation. But a node that pledged one as a founder
-// before it joined presents that earlier one again, until it has stored its grant.
+// mayBeRestartOf reports whether a peer without a cluster may be a restart of the process that was
+// admitted. A restart usually presents a later incarnation. But if the node pledged an incarnation
+// as a founder before it joined, it presents that earlier incarnation again after each restart,
+// until it has stored its grant.
 func mayBeRestartOf(admitted members.Entry, h wire.Hello) bool {
 	return members.Supersedes(h.Incarnation, admitted.Incarnation) ||
 		!admitted.Confirmed && members.Supersedes(admitted.Incarnation, h.Incarnation)
@@ -148,7 +151,8 @@ func (m *Membership) checkRelease(h wire.Hello) wire.HelloReply {
 	return refuse(wire.HelloVersion, "%s", detail)
 }
 
-// formatRemoval tells a node that its incarnation has been dismissed, and what to do.
+// formatRemoval returns the message for a node whose incarnation has been dismissed, with advice
+// for the operator.
 func (m *Membership) formatRemoval(node uint64) string {
 	if m.applied.Roster.Vacant(node) || members.IsMember(m.applied.Members, node) {
 		return formatReplaced(node, m.identity.Cluster)

@@ -12,10 +12,10 @@ import (
 // cannot act as the same member: see members.Derive. That incarnation is stored with the grant, or
 // with the cluster that the founders form.
 //
-// A founder is the exception. Its peers may form the cluster as soon as they have met it, so it
+// A founder stores it earlier. Its peers may form the cluster as soon as they have met it, so it
 // must keep its incarnation through a crash. It therefore pledges the incarnation, by storing it,
-// before it accepts the first of them. A copy that is made afterwards has the same incarnation, and
-// the peers must refuse it: see checkLateFounder.
+// before it accepts the first peer. A copy of the directory that is made afterwards has the same
+// incarnation, and the peers must refuse it: see checkLateFounder.
 
 // founderIncarnation returns the incarnation under which this process forms a cluster.
 func (m *Membership) founderIncarnation() string {
@@ -25,8 +25,8 @@ func (m *Membership) founderIncarnation() string {
 	return members.Derive(m.stored, 2*m.identity.Boot, m.config.Random)
 }
 
-// joinerIncarnation returns the incarnation under which this process joins. It supersedes that of
-// founderIncarnation, and those of all earlier starts.
+// joinerIncarnation returns the incarnation under which this process joins. It supersedes the
+// result of founderIncarnation, and the incarnations of all earlier starts.
 //
 // A directory that a release up to 0.6 has created keeps its incarnation while it waits to be
 // added, because programs may have recorded it. Only the node at the added address is dialed, and
@@ -54,8 +54,9 @@ func (m *Membership) hasPledged() bool {
 	})
 }
 
-// mayStillForm reports whether a peer is a founder that can still form the cluster. It must meet
-// all the other founders for that, so none of them may have been dismissed.
+// mayStillForm reports whether a peer is a founder that can still complete its bootstrap. The peer
+// must meet all the other founders for that, so the result is false once any founder has been
+// dismissed.
 func (m *Membership) mayStillForm(h wire.Hello) bool {
 	isFounder := false
 	for _, p := range m.identity.Peers {
@@ -67,8 +68,9 @@ func (m *Membership) mayStillForm(h wire.Hello) bool {
 	return isFounder
 }
 
-// checkLateFounder decides about a founder that has not formed the cluster, although this node has.
-// It has crashed or lost a handshake, or it is a copy of a founder that has taken part.
+// checkLateFounder returns the verdict on a founder that has not formed the cluster, although this
+// node has. That peer has crashed or missed a handshake during the bootstrap, or it is a copy of a
+// founder that has already acted as a member.
 func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	if verdict := m.checkRelease(h); verdict.Code != wire.HelloOK {
 		return verdict
@@ -77,7 +79,7 @@ func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	wasMet := met.Incarnation == h.Incarnation
 	isSameProcess := wasMet && met.Boot == h.Boot && met.Life == h.Life
 	switch {
-	case isSameProcess: // its hello may be older than one that it has sent as a member
+	case isSameProcess: // this hello may predate one that the peer has sent as a member
 		return wire.HelloReply{}
 	case wasMet && met.Cluster != "":
 		return refuse(wire.HelloWiped, "node %d has a copy of its data directory from before cluster %s "+
@@ -87,7 +89,8 @@ func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	case m.inForce == nil:
 		return refuse(wire.HelloNotNow, "node %d is reading its log", id.Node)
 	case m.term > id.Origin.Base().Term:
-		// Another copy may have voted. There has been a majority, so a leader can admit this one.
+		// An election has begun, in which another copy of this founder may have voted. The founder must
+		// therefore join instead. A majority has existed without it, so a leader can admit it.
 		return refuse(wire.HelloVacant, "cluster %s has held an election without node %d, which must "+
 			"send a join request", id.Cluster, h.Node)
 	}

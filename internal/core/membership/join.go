@@ -14,13 +14,15 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// A joiner sends its join request to one address after another, until the answer has a grant. A
-// refusal may end at any time, through `member replace` or a node that comes back, so the joiner
-// never gives up. admission.go has the other side.
+// A joiner sends its join request to one address after another, until an answer has a grant: the
+// data that the joiner needs to store its identity as a member. The cause of a refusal may go away
+// at any time, through `member replace` or a node that comes back, so the joiner never gives up.
+// admission.go has the member's side.
 //
-// A waiting node was told to join, but has no address to ask. An operator gives its address to the
-// cluster instead, and the leader admits it. The members then dial it, as they dial every member.
-// It refuses the connection, and sends an ordinary join request to the dialer, to get its grant.
+// A waiting node is configured to join, but has no address to ask. An operator gives its address to
+// the cluster instead, and the leader admits it. The members then dial it, as they dial every
+// member. It refuses the connection, and sends an ordinary join request to the dialer, to get its
+// grant.
 
 // joinBackoffMs is the time between two rounds of join requests.
 const joinBackoffMs = 500
@@ -29,8 +31,8 @@ const joinBackoffMs = 500
 type joining struct {
 	addresses []string
 	next      int               // the position of the address to ask next
-	refusal   string            // the last one
-	code      wire.HelloCode    // of that refusal
+	refusal   string            // the text of the last refusal
+	code      wire.HelloCode    // the code of that refusal
 	logged    map[string]string // the last refusal that was logged, by address
 
 	isWaiting bool // it is a waiting node, and addresses has the member that dialed it last
@@ -39,9 +41,9 @@ type joining struct {
 
 // JoinAttempt is an order to send a join request, or a repair request, after a delay.
 type JoinAttempt struct {
-	Address   string // if it is empty, the attempt ends after the delay without an answer
+	Address   string // if empty, nothing is sent, and the attempt ends after the delay
 	AfterMs   uint64
-	TimeoutMs uint64 // 0: as long as a join may take
+	TimeoutMs uint64 // 0: the default timeout of a join request
 }
 
 // beginJoin makes this node a joiner. Without addresses, it waits to be added.
@@ -73,8 +75,9 @@ func (m *Membership) sendJoin(afterMs uint64) {
 	m.effects.Join = &JoinAttempt{Address: j.addresses[j.next], AfterMs: afterMs}
 }
 
-// onDialed makes a waiting node send its join request to a member that has dialed it. A node in a
-// repair adds that member to the addresses that it asks, because all members may have moved.
+// onDialed handles an incoming handshake at a joiner. A waiting node sends its join request to the
+// member that has dialed it. A node that rejoins during a repair adds that member to its list of
+// addresses, because all members may have moved.
 func (m *Membership) onDialed(h wire.Hello) {
 	j, self := m.joining, m.identity.Node
 	if j != nil && m.repair != nil && m.isDialFrom(m.repair.Cluster, h) {
@@ -92,7 +95,7 @@ func (m *Membership) onDialed(h wire.Hello) {
 	}
 }
 
-// JoinAnswered takes the answer to a JoinAttempt, or nil if there was none.
+// JoinAnswered handles the answer to a JoinAttempt. r is nil if there was no answer.
 func (m *Membership) JoinAnswered(address string, r *wire.HelloReply) {
 	switch {
 	case m.Quarantined():
@@ -129,8 +132,8 @@ func (m *Membership) onJoinAnswered(address string, r *wire.HelloReply) {
 	m.retryJoin(address, text)
 }
 
-// acceptGrant begins to store the identity that an answer grants. If the answer grants none, it
-// returns why.
+// acceptGrant begins to store the identity from the grant in an answer. If the answer has no usable
+// grant, it returns the reason.
 func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	if m.identity.Node == 0 && !members.RulesOf(r.Hello.Supports()).Names {
 		return fmt.Sprintf("node %d runs a release that cannot assign an ID to a name, which needs "+
@@ -148,7 +151,7 @@ func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	if err != nil {
 		return fmt.Sprintf("node %d sent an invalid response: %v", r.Hello.Node, err)
 	}
-	// Any order will do: each peer has a route of its own.
+	// The order of this map does not matter, because each iteration sets another peer's route.
 	for node, address := range g.Addresses {
 		if address != "" && node != id.Node {
 			m.search.SetRoute(m.contact(node).node, address)
@@ -164,7 +167,7 @@ func (m *Membership) retryJoin(address, cause string) {
 	if j.logged[address] != cause {
 		m.log(health.Warn, "not admitted to the cluster yet", "cause", cause)
 	}
-	if len(j.logged) > maxAddresses { // any node may dial a waiting one
+	if len(j.logged) > maxAddresses { // bound the map: any node may dial a waiting node
 		clear(j.logged)
 	}
 	j.logged[address] = cause
@@ -172,14 +175,15 @@ func (m *Membership) retryJoin(address, cause string) {
 	switch {
 	case j.next > 0:
 		m.sendJoin(0)
-	// A waiting node waits for the next dial. If its ID or name has another holder, no member dials
-	// it, so it keeps asking to notice when that changes.
+	// After a failed round, a waiting node normally waits until a member dials it again. But if
+	// another directory holds its ID or name, no member dials it, so it keeps retrying to notice when
+	// that changes.
 	case !j.isWaiting || m.LockedOut():
 		m.sendJoin(joinBackoffMs)
 	}
 }
 
-// onJoined follows once the grant is durable.
+// onJoined runs once the identity from the grant is durable.
 func (m *Membership) onJoined(hadID bool) {
 	if m.repair != nil {
 		m.repairs++
@@ -196,8 +200,8 @@ func (m *Membership) joinsAsNonVoter() bool {
 	return m.config.Hello.NonVoter && m.identity.Cluster == "" && m.repair == nil
 }
 
-// explainJoinRefusal returns the answer to a join request, with the true cause if a release without
-// non-voters has refused one.
+// explainJoinRefusal replaces the answer r with one that gives the true cause, if this node joins
+// as a non-voter and the peer's release does not support non-voters. Otherwise it returns r.
 func (m *Membership) explainJoinRefusal(r *wire.HelloReply) *wire.HelloReply {
 	if !m.joinsAsNonVoter() || members.RulesOf(r.Hello.Supports()).Names {
 		return r

@@ -17,14 +17,14 @@ import (
 //	confirm   once all show the same lineup, the node stores it, and accepts no other from then on
 //	form      once all have confirmed it, the node stores the cluster
 //
-// A cluster needs the confirmation of each founder, and a founder gives only one. So two clusters
-// never share a founder. The first step only keeps a node from confirming a lineup with a directory
-// that is gone already.
+// A cluster needs the confirmation of each founder, and a founder confirms only one lineup. So two
+// clusters never share a founder. The first step serves only to keep a node from confirming a
+// lineup that includes a directory which no longer exists.
 //
 // A founder of release 0.7 or older forms its cluster as soon as it has met all founders. That
 // counts as its confirmation.
 
-// agreement is how far a founder has come with this node's lineup.
+// agreement is the step that another founder has reached in agreeing on this node's lineup.
 type agreement uint8
 
 const (
@@ -50,8 +50,8 @@ func (m *Membership) addLineup(h *wire.Hello) {
 	}
 }
 
-// agreeOnLineup takes the next step towards the cluster of this identity, if the other founders
-// have come far enough.
+// agreeOnLineup confirms the lineup or forms the cluster, if the other founders have completed the
+// step before. formed is the identity that this node will have in the new cluster.
 func (m *Membership) agreeOnLineup(formed storage.Identity) {
 	if m.identity.HasLineup() && hashLineup(m.identity.Peers) != hashLineup(formed.Peers) {
 		return
@@ -64,14 +64,16 @@ func (m *Membership) agreeOnLineup(formed storage.Identity) {
 	case !m.identity.HasLineup() && len(m.foundersBelow(shown, formed)) == 0:
 		m.confirmLineup(formed.Peers)
 	default:
-		// Each step is announced by a new handshake. An earlier handshake may overtake it.
+		// A founder announces each step with a new handshake, but an older handshake may arrive after the
+		// newer one. So fetch the current hello of each founder that has not confirmed.
 		for _, node := range unconfirmed {
 			m.inquire(m.config.Cluster[node])
 		}
 	}
 }
 
-// foundersBelow returns the other founders of a new cluster that have not come that far.
+// foundersBelow returns the other founders of the new cluster that have not reached the step
+// wanted.
 func (m *Membership) foundersBelow(wanted agreement, formed storage.Identity) (nodes []uint64) {
 	for _, founder := range formed.Peers {
 		if founder.Node != formed.Node && m.agreementOf(founder, formed) < wanted {
@@ -98,8 +100,9 @@ func (m *Membership) agreementOf(founder storage.PeerIdentity, formed storage.Id
 	return shown
 }
 
-// confirmLineup begins to store a lineup. An address in the identity is one of Node.Bootstrap, so
-// the advertised addresses are left out.
+// confirmLineup begins to store a lineup. It leaves out the advertised addresses, because an
+// identity that has addresses but no cluster is read as a list of founders from Node.Bootstrap. If
+// this node has such a list, it keeps those addresses.
 func (m *Membership) confirmLineup(founders []storage.PeerIdentity) {
 	id := m.identity
 	id.Peers = slices.Clone(founders)
@@ -112,7 +115,8 @@ func (m *Membership) confirmLineup(founders []storage.PeerIdentity) {
 	m.save(id)
 }
 
-// onFounderAnswered takes the hello that an inquiry has found, if this node has met its sender.
+// onFounderAnswered updates a founder's contact with the hello that an inquiry has fetched, if this
+// node has met that incarnation, and then continues the bootstrap.
 func (m *Membership) onFounderAnswered(answer wire.Hello) {
 	if m.bootstrap == nil {
 		return
@@ -125,7 +129,8 @@ func (m *Membership) onFounderAnswered(answer wire.Hello) {
 	m.formCluster()
 }
 
-// checkDouble decides about a founder whose ID this node may know with another incarnation.
+// checkDouble returns the verdict on a founder, for the case that this node has met another
+// incarnation with the same node ID.
 func (m *Membership) checkDouble(h wire.Hello) wire.HelloReply {
 	c := m.contact(h.Node)
 	isConfirmed := func(p storage.PeerIdentity) bool {
@@ -137,8 +142,9 @@ func (m *Membership) checkDouble(h wire.Hello) wire.HelloReply {
 		c.wiped = true
 		return refuse(wire.HelloNotMember, "%s", m.formatOtherDirectory(h.Node))
 	case c.connected && c.hello.Incarnation != h.Incarnation:
-		// Founders that kept changing between the two might confirm different lineups. The connection
-		// may be that of a machine that is gone, so it must be made again.
+		// Refuse the second incarnation: founders that kept switching between the two might confirm
+		// different lineups. Also hang up on the first, because its machine may be gone. If it is not, it
+		// connects again.
 		m.hangUp(c)
 		return refuse(wire.HelloNotNow, "node %d is connected to another node with the ID %d. If two "+
 			"nodes were started with the same --id, stop one of them", m.identity.Node, h.Node)
@@ -153,7 +159,7 @@ func (m *Membership) formatOtherDirectory(node uint64) string {
 		m.identity.Node, node)
 }
 
-// lineupConflict returns why the founders cannot agree on a lineup without a person, or "".
+// lineupConflict describes a disagreement about the lineup that needs an operator, or returns "".
 func (m *Membership) lineupConflict() string {
 	if m.bootstrap == nil {
 		return ""
@@ -185,7 +191,8 @@ func (m *Membership) lineupConflict() string {
 	return ""
 }
 
-// lineupObstacle returns for which founders a node waits after it has met them all.
+// lineupObstacle returns a status message that names the founders for which this node still waits,
+// after it has met them all.
 func (m *Membership) lineupObstacle(formed storage.Identity) string {
 	if nodes := m.foundersBelow(shown, formed); len(nodes) > 0 {
 		return "bootstrap is waiting for " + words.Nodes(nodes) + " to meet the other founders: a new " +

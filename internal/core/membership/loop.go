@@ -10,18 +10,18 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Guarded calls a function with a node's Membership, under the lock that guards it, and then
-// carries out the effects. Its methods are all that the loop, and so package host, needs of a
-// Membership.
+// Guarded gives the node's loop access to the Membership. It runs its argument under the lock that
+// guards the Membership, and then carries out the effects. The loop, and so package host, uses a
+// Membership only through the methods of Guarded.
 type Guarded func(func(*Membership))
 
-// Tick is what the loop knows at a tick.
+// Tick holds the state that the loop passes to Follow at each tick.
 type Tick struct {
 	Now     uint64 // monotonic ms
 	Raft    raft.Status
 	InForce *members.Configuration // the same pointer until it changes
 	Applied *members.Configuration // likewise
-	Version uint64                 // of the cluster, as applied
+	Version uint64                 // the applied cluster version
 
 	LagMs     uint64 // see health.View
 	Restoring bool   // see health.View
@@ -29,7 +29,8 @@ type Tick struct {
 	Draining  bool
 }
 
-// Standing is a node's standing in its cluster.
+// Standing is the result of Follow: whether the node is still a member, and which cluster version
+// the members allow.
 type Standing struct {
 	Removed string // why the node is no longer a member; "": it is one
 	Version uint64 // the highest cluster version that all members allow
@@ -41,13 +42,13 @@ func (g Guarded) Follow(t Tick) (s Standing) {
 	return s
 }
 
-// Peers returns what the node knows of its peers from outside the log.
+// Peers returns the node's information about its peers that does not come from the log.
 func (g Guarded) Peers() (p members.Peers) {
 	g(func(m *Membership) { p = m.peers() })
 	return p
 }
 
-// Contact returns what a peer, or this node itself, has announced.
+// Contact returns the values that a peer, or this node itself, has announced in its hello.
 func (g Guarded) Contact(id raft.NodeID) (c members.Contact) {
 	g(func(m *Membership) { c = m.announcement(uint64(id)) })
 	return c
@@ -108,12 +109,13 @@ func (m *Membership) follow(t *Tick) Standing {
 // onReconfigured hangs up on the peers that are no longer members, dials the new ones, and notices
 // a change of this node's own role.
 func (m *Membership) onReconfigured() {
-	// An earlier configuration lacks members whose addresses the grant has given.
+	// Keep the routes until the log has this node's own admission. An earlier configuration may lack
+	// members whose addresses came with the grant.
 	_, hasAdmission := m.inForce.Roster.Find(m.identity.Node, m.identity.Incarnation)
 	for _, c := range m.contacts {
 		isOut := m.applied.Dismissed(c.node, c.hello.Incarnation) ||
 			m.inForce.Superseded(c.node, c.hello.Incarnation)
-		if c.trusted && isOut { // it learns the reason at its next handshake
+		if c.trusted && isOut { // the peer receives the reason in its next handshake
 			*c = contact{node: c.node}
 			m.search.Forget(c.node)
 			m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(c.node))

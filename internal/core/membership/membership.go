@@ -13,12 +13,12 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Membership is a node's place in its cluster: who it is, and which peers it has met.
+// Membership holds a node's identity, its current phase, and the peers that it has met.
 type Membership struct {
 	config  Config
 	effects Effects
 
-	identity storage.Identity  // durable, but for the incarnation of a node without a cluster
+	identity storage.Identity  // durable, except the incarnation of a node without a cluster
 	stored   string            // the incarnation on the disk; see incarnation.go
 	saving   *storage.Identity // the identity of Effects.Save, until Saved
 	contacts []*contact        // ascending by node ID
@@ -50,31 +50,31 @@ type Membership struct {
 	loggedVoter bool // see logIgnoredNonVoter
 }
 
-// Config is what a node is started with.
+// Config holds the settings that a node is started with.
 type Config struct {
 	Hello       wire.Hello        // has its addresses, name, features and release
 	Cluster     map[uint64]string // the peer addresses of --cluster, by node ID
 	Join        []string          // the addresses to which an empty node sends its join request
-	Hints       []string          // all addresses of --cluster, at any of which any member may be
+	Hints       []string          // all addresses of --cluster; any member may be at any of them
 	Discovered  []string          // further hints, from a call of Node.Bootstrap at a member
 	ElectionMs  uint64
 	Random      uint32 // drawn at each start; see members.Derive
-	HasPosition bool   // its program has started with the database of some cluster
+	HasPosition bool   // at the start, the service's database had some cluster's data
 
-	AddressSource AddressSource // of Hello.Peer
+	AddressSource AddressSource // where Hello.Peer comes from
 }
 
-// Effects is what the node must do, in the order of the fields.
+// Effects lists the actions that the node must carry out, in the order of the fields.
 type Effects struct {
 	Log     []LogLine
 	HangUp  []raft.NodeID          // close the connections with these peers
 	Dial    map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
-	Inquire []search.Inquiry       // ask each, then call Inquired
-	Step    *Step                  // of a start or a repair
+	Inquire []search.Inquiry       // send each inquiry, then call Inquired
+	Step    *Step                  // run this step of the startup or of a repair
 	Save    *storage.Identity      // make it durable, then call Saved
-	Open    bool                   // read the log, and take part
+	Open    bool                   // open the log, and start Raft
 	Join    *JoinAttempt           // send it, then call JoinAnswered
-	Leave   bool                   // stop taking part
+	Leave   bool                   // stop Raft: this node was removed
 }
 
 // LogLine is a line for the node's log; see health.Logger.
@@ -144,7 +144,8 @@ func (m *Membership) warnIfListDiffers() {
 	}
 }
 
-// Begin lets the node take part, now or once it has a cluster. Until then it only meets its peers.
+// Begin allows the node to open its log and run Raft, either now or once it has a cluster. Before
+// Begin, the node only exchanges handshakes with its peers.
 func (m *Membership) Begin() {
 	m.begun = true
 	if m.startup != nil {
@@ -158,7 +159,7 @@ func (m *Membership) Begin() {
 	}
 }
 
-// Effects returns what the node must do since the last call.
+// Effects returns the actions that have accumulated since the last call, and clears them.
 func (m *Membership) Effects() Effects {
 	effects := m.effects
 	m.effects = Effects{}
@@ -169,10 +170,10 @@ func (m *Membership) log(level int, text string, details ...any) {
 	m.effects.Log = append(m.effects.Log, LogLine{level, text, details})
 }
 
-// Identity returns who this node is.
+// Identity returns this node's current identity.
 func (m *Membership) Identity() storage.Identity { return m.identity }
 
-// Hello returns how this node presents itself in a handshake or a join request.
+// Hello returns the hello that this node sends in a handshake or a join request.
 func (m *Membership) Hello() wire.Hello {
 	h, id := m.config.Hello, &m.identity
 	h.Cluster = id.Cluster
@@ -200,7 +201,7 @@ func (m *Membership) Hello() wire.Hello {
 	origin := id.Origin
 	if m.Quarantined() {
 		h.Features |= wire.FeatureRepair
-	} else if m.repair != nil { // no other cluster may admit it
+	} else if m.repair != nil { // name the former cluster, so that no other admits this node
 		h.Cluster = m.repair.Cluster
 		origin = m.repair.Origin
 	}
@@ -216,7 +217,8 @@ func (m *Membership) save(id storage.Identity) {
 	m.effects.Save = &id
 }
 
-// Saved takes the news that the identity of Effects.Save is durable.
+// Saved must be called once the identity of Effects.Save is durable. The node adopts that identity,
+// and continues with its next step.
 func (m *Membership) Saved() {
 	hadID := m.identity.Node != 0
 	m.identity = *m.saving
@@ -224,7 +226,7 @@ func (m *Membership) Saved() {
 	m.saving = nil
 	switch id := &m.identity; {
 	case id.HasLineup():
-		m.hangUpAll() // the next handshakes show the confirmation
+		m.hangUpAll() // reconnect, so that the new handshakes carry the confirmation
 		m.formCluster()
 	case id.Founders() != nil:
 		m.beginFounding()

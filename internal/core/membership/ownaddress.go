@@ -13,25 +13,28 @@ type AddressSource uint8
 
 // The sources of an advertised address.
 const (
-	AddressStated   AddressSource = iota // by a flag or a host name, or it is the listen address
-	AddressRecorded                      // the node had this entry of --cluster before
-	AddressGuessed                       // by its position in --cluster, or for lack of an entry
+	AddressStated   AddressSource = iota // given by a flag or a host name, or the listen address
+	AddressRecorded                      // the entry of --cluster that the node has used before
+	AddressGuessed                       // chosen by position in --cluster, or for lack of an entry
 )
 
-// checkOwnAddress asks who is at the address that this node advertises, unless that is stated.
+// checkOwnAddress sends an inquiry to the address that this node advertises, to find out whether
+// this node answers there. An AddressStated is not checked.
 func (m *Membership) checkOwnAddress() {
 	if m.config.AddressSource != AddressStated {
 		m.inquire(m.config.Hello.Peer)
 	}
 }
 
-// isOwnHello reports whether a hello is that of this process.
+// isOwnHello reports whether a hello comes from this very process.
 func (m *Membership) isOwnHello(h wire.Hello) bool {
 	own := &m.config.Hello
 	return h.Node == m.identity.Node && h.Life == own.Life && h.StartedMs == own.StartedMs
 }
 
-// correctOwnAddress is called after an inquiry of an address has ended.
+// correctOwnAddress continues the check of this node's advertised address, after the inquiry of the
+// address asked has ended. If the search has found this node at another entry of --cluster, the
+// node advertises that entry from then on.
 func (m *Membership) correctOwnAddress(asked string) {
 	if m.config.AddressSource == AddressStated || m.left {
 		return
@@ -46,7 +49,8 @@ func (m *Membership) correctOwnAddress(asked string) {
 	}
 }
 
-// advertise changes this node's peer address, and the client addresses that have its host.
+// advertise changes this node's peer address. Client addresses that have the host of the old peer
+// address get the new host too.
 func (m *Membership) advertise(peer string) {
 	h := &m.config.Hello
 	m.log(health.Info, "this node answers at another entry of --cluster than it had assumed, and "+
@@ -59,7 +63,9 @@ func (m *Membership) advertise(peer string) {
 	m.hangUpAll() // the next handshakes carry the address
 }
 
-// keepCorrection returns a peer's hello, with the addresses of its last one if those are newer.
+// keepCorrection returns a peer's hello h, with the addresses of its previous hello last if those
+// are newer. That is the case if the peer's process sent h before it corrected its address, and
+// last afterwards.
 func keepCorrection(h, last wire.Hello) wire.Hello {
 	isSameProcess := h.Boot == last.Boot && h.Life == last.Life && h.Incarnation == last.Incarnation
 	if isSameProcess && last.Features&^h.Features&wire.FeatureCorrected != 0 {
@@ -72,7 +78,8 @@ func keepCorrection(h, last wire.Hello) wire.Hello {
 	return h
 }
 
-// replaceHost returns a client address or URL with the host of newPeer, if it has that of oldPeer.
+// replaceHost replaces the host of oldPeer with the host of newPeer in a client address or URL. An
+// address with any other host is returned unchanged.
 func replaceHost(address, oldPeer, newPeer string) string {
 	oldHost, newHost := hostWithColon(oldPeer), hostWithColon(newPeer)
 	if oldHost == "" || newHost == "" {

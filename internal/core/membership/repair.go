@@ -13,16 +13,17 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A damaged node has forgotten some of its votes or acknowledgements, so it never takes part as
-// itself again. It asks its peers in turn to have the leader remove its incarnation, and changes no
-// file until that is committed. Then it empties its directory, and joins like any replacement.
+// A damaged node has lost some of its votes or acknowledgements, so it never takes part under the
+// same incarnation again. It asks one peer after another to have the leader remove that
+// incarnation, and changes no file until the removal is committed. Then it empties its directory,
+// and joins like any replacement.
 
 const (
 	// RepairTimeoutMs is how long a member works on one repair request. The sender retries.
 	RepairTimeoutMs = 3000
 
-	// If a node is damaged again before it is a voter, its disk probably corrupts whatever it gets.
-	// The backoff doubles with each such attempt.
+	// If a node is damaged again before it is a voter, its disk probably keeps corrupting data. The
+	// backoff doubles with each such attempt.
 	minRepairBackoffMs = 1000
 	maxRepairBackoffMs = 3_600_000
 )
@@ -34,7 +35,7 @@ type quarantine struct {
 	backoffMs uint64            // before the first request; 0 once that is answered
 	obstacles map[string]string // by address: why the last request there failed
 	leader    bool              // a leader has refused a request of this round
-	rounds    int               // completed so far
+	rounds    int               // the number of completed rounds through all addresses
 	waitsFor  string            // the obstacles of the last round
 	gone      string            // why the incarnation can never be replaced; "" if it can
 }
@@ -54,7 +55,8 @@ func (m *Membership) enterQuarantine(d *storage.DamageError) {
 	m.requestRepair(q.backoffMs)
 }
 
-// requestRepair asks the next peer. If no peer is known, it only waits: one may dial this node.
+// requestRepair sends a repair request to the next peer, after a delay of afterMs. If no peer is
+// known, the attempt only waits, because a peer may still dial this node.
 func (m *Membership) requestRepair(afterMs uint64) {
 	m.effects.Join = &JoinAttempt{AfterMs: afterMs, TimeoutMs: 2 * RepairTimeoutMs}
 	if s := m.startup; len(s.addresses) > 0 {
@@ -62,7 +64,7 @@ func (m *Membership) requestRepair(afterMs uint64) {
 	}
 }
 
-// onRepairAnswered takes the answer to a repair request, or nil if there was none.
+// onRepairAnswered handles the answer to a repair request. r is nil if there was no answer.
 func (m *Membership) onRepairAnswered(address string, r *wire.HelloReply) {
 	s, id := m.startup, &m.identity
 	q := s.quarantine
@@ -93,7 +95,8 @@ func (m *Membership) onRepairAnswered(address string, r *wire.HelloReply) {
 		m.requestRepair(0)
 		return
 	}
-	// The first round often fails only because the leader has just heard the previous process.
+	// Do not log the first round. It often fails only because the leader still counts this node's
+	// previous process as responding.
 	before := q.waitsFor
 	q.endRound(s.addresses)
 	if q.rounds == 2 || q.rounds > 2 && q.waitsFor != before {
@@ -115,7 +118,7 @@ func formatObstacle(address string, r *wire.HelloReply, cluster string) string {
 		return "the node at " + address + " is not a member of this cluster"
 	case r.Code == wire.HelloQuarantined:
 		return fmt.Sprintf("node %d is damaged too", r.Hello.Node)
-	case r.Code == wire.HelloOK || r.Code == wire.HelloUsed: // it took it for a join request
+	case r.Code == wire.HelloOK || r.Code == wire.HelloUsed: // the peer mistook it for a join
 		return fmt.Sprintf("node %d runs a release without self-repair", r.Hello.Node)
 	}
 	return r.Detail

@@ -15,8 +15,8 @@ import (
 // cluster ID, so all members agree on it.
 
 var (
-	// ErrRestoredJoin refuses a restored directory that was told to join a cluster, and has no list
-	// of the nodes with which to form one instead.
+	// ErrRestoredJoin is the error for a restored directory that is configured to join a cluster, and
+	// has no list of nodes with which to form a new cluster instead.
 	ErrRestoredJoin = errors.New("the data directory holds restored data, so it forms a new " +
 		"cluster and cannot join one: start it without --join, and give all nodes the same --cluster")
 
@@ -46,8 +46,9 @@ func (m *Membership) founderIdentity() (id storage.Identity, conflict string) {
 	return m.bootstrap.Form(id), conflict
 }
 
-// checkOrigin refuses a peer because of restored data, and keeps the reason for the status. If a
-// restored founder needs this node, it gives up its join and becomes a founder too.
+// checkOrigin refuses a peer whose restored data conflicts with this node's data, and keeps the
+// reason for the status. If this node is a joiner, and the peer is a restored founder from its
+// --cluster list, this node gives up its join and becomes a founder too.
 func (m *Membership) checkOrigin(h wire.Hello) wire.HelloReply {
 	self := m.identity.Node
 	if h.To != self || h.Node == self {
@@ -71,7 +72,8 @@ func (m *Membership) checkOrigin(h wire.Hello) wire.HelloReply {
 	return verdict
 }
 
-// keepRefusal keeps this node's own verdict for the status, unless the peer has given the same.
+// keepRefusal records this node's own refusal of the peer for the status, unless the peer has
+// already refused this node with the same message.
 func (c *contact) keepRefusal(verdict wire.HelloReply) {
 	if !strings.HasSuffix(c.refusal, verdict.Detail) {
 		c.refusal = verdict.Detail
@@ -79,8 +81,8 @@ func (c *contact) keepRefusal(verdict wire.HelloReply) {
 	}
 }
 
-// explainRefusal replaces a peer's refusal whose advice does not fit restored data. A node of
-// release 0.2 takes a restored directory for an emptied one.
+// explainRefusal replaces a peer's refusal if its advice is wrong for restored data, and otherwise
+// returns r. For example, a node of release 0.2 mistakes a restored directory for an emptied one.
 func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if r.Hello.Node == 0 || r.Code == wire.HelloWrongNode {
 		return r
@@ -88,7 +90,8 @@ func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if verdict := members.CheckOrigin(m.Hello(), r.Hello); verdict.Code != wire.HelloOK {
 		return verdict
 	}
-	// A founder that has only missed the first election does join: the cluster has its data already.
+	// Restored data cannot join a cluster. The exception is a founder that has pledged its incarnation
+	// and only missed the first election, because the cluster has its data already.
 	if m.identity.Restored() && r.Code == wire.HelloVacant && !m.hasPledged() {
 		return refuse(wire.HelloOtherCluster, "cluster %s has formed without this directory, and "+
 			"restored data cannot join it: stop node %d, move its directory away, and start it with an "+

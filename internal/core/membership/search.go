@@ -11,15 +11,15 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Package search finds a member that has moved. The methods here decide whose hello is that of a
-// member, pass the events on, and carry out the results.
+// Package search finds a member that has moved. The methods here decide whether a hello comes from
+// a member, pass each event on to the search, and carry out its results.
 
-// CalledFrom takes the address at which a peer that has just dialed this node may be listening.
+// CalledFrom records an address at which a peer that has just dialed this node may be listening.
 func (m *Membership) CalledFrom(id raft.NodeID, address string) {
 	m.search.CalledFrom(m.contact(uint64(id)).node, address)
 }
 
-// Reached takes the address at which a dial has connected to a peer.
+// Reached records the address at which a dial has connected to a peer.
 func (m *Membership) Reached(id raft.NodeID, address string) {
 	m.search.Reached(m.contact(uint64(id)).node, address)
 }
@@ -32,13 +32,14 @@ func (m *Membership) Routes() string {
 	return m.search.EncodeRoutes(m.searchFacts())
 }
 
-// Missed takes the news that a dial has not led to a connection, and begins a search for the peer.
-// answer is the hello of the node at that address, or zero if none has answered.
+// Missed handles a dial that has not led to a connection, and begins a search for the peer if
+// necessary. answer is the hello of the node at that address, or zero if none has answered.
 func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 	c := m.contact(uint64(id))
 	node := c.node
-	// A repaired directory names the cluster too while it asks to join, and another machine may have
-	// taken its ID. So only the holder in the roster is known to be where it should be.
+	// No search is needed if the peer itself has answered. Its cluster and node ID do not prove that:
+	// a repaired directory sends both while it asks to join, and another machine may have taken the ID
+	// since. So require the incarnation that holds the ID in the roster.
 	held, _ := m.configuration().Roster.Holder(node)
 	isInPlace := m.belongs(answer) && answer.Incarnation == held.Incarnation
 	if c.connected && c.hello.Incarnation != answer.Incarnation {
@@ -54,8 +55,8 @@ func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 	m.effects.Inquire = append(m.effects.Inquire, result.Inquiries...)
 }
 
-// Inquired takes the answer to an inquiry: the hello of the node there, or zero if none has
-// answered.
+// Inquired handles the end of an inquiry. answer is the hello of the node at that address, or zero
+// if none has answered.
 func (m *Membership) Inquired(address string, answer wire.Hello) {
 	checked := search.Answer{Address: address, Routes: answer.Routes}
 	if m.isMember() && m.belongs(answer) {
@@ -81,8 +82,8 @@ func (m *Membership) inquire(address string) {
 	m.effects.Inquire = append(m.effects.Inquire, m.search.Inquire(m.searchFacts(), address)...)
 }
 
-// searchFacts lists the contacts. The search sees no other peer, so each of its events first
-// creates the contact that it is about.
+// searchFacts returns the facts for the search, with one peer for each contact. The search sees no
+// other peer, so a method that reports an event about a peer first creates that peer's contact.
 func (m *Membership) searchFacts() search.Facts {
 	f := search.Facts{Self: m.identity.Node}
 	for _, c := range m.contacts {
@@ -96,15 +97,16 @@ func (m *Membership) isMember() bool {
 	return m.identity.Cluster != "" && m.startup == nil && !m.left
 }
 
-// belongs reports whether a hello is that of another member of this cluster. An incarnation that
-// the roster lacks was admitted after the end of this node's log.
+// belongs reports whether a hello comes from another member of this cluster. An incarnation that is
+// not in the roster counts as a member, which was admitted after the end of this node's log.
 func (m *Membership) belongs(h wire.Hello) bool {
 	return h.Cluster == m.identity.Cluster && h.Node != 0 && h.Node != m.identity.Node &&
 		!m.configuration().Superseded(h.Node, h.Incarnation) &&
 		!m.applied.Dismissed(h.Node, h.Incarnation)
 }
 
-// logNewRoute logs a member's address if this node has neither recorded nor dialed it.
+// logNewRoute logs the address at which a member was found, unless it is the recorded address or
+// one that this node was dialing already.
 func (m *Membership) logNewRoute(node uint64, address string, former search.Route) {
 	held, _ := m.configuration().Roster.Holder(node)
 	recorded := m.recordedAddress(held)
@@ -115,8 +117,9 @@ func (m *Membership) logNewRoute(node uint64, address string, former search.Rout
 	}
 }
 
-// noteOtherCluster keeps a cause for the status if a missing member's ID answers at its address of
-// --cluster, but for another cluster. This node may have been started with the wrong directory.
+// noteOtherCluster records a cause for the status if a disconnected member's --cluster address
+// answers with that member's ID, but with another cluster's ID. This node may then have been
+// started with the wrong directory.
 func (m *Membership) noteOtherCluster(address string, answer wire.Hello) {
 	own := m.identity.Cluster
 	if !m.isMember() || answer.Cluster == own || m.config.Cluster[answer.Node] != address ||

@@ -23,10 +23,11 @@ import (
 // if the record of a repair is damaged, if the disk returns an I/O error or a file cannot be
 // opened, or if a file has a valid checksum but an unknown format.
 
-// Step is the next thing to do for a start or a repair. Exactly one field is set.
+// Step is the next action that the node must take during its startup or a repair. Exactly one field
+// is set.
 type Step struct {
 	Check  bool            // call storage.Precheck, then Checked
-	Probe  *JoinAttempt    // ask, then call JoinAnswered; the node's start waits for it
+	Probe  *JoinAttempt    // send it, then call JoinAnswered; the node's start waits for it
 	Open   bool            // call storage.Start without a precheck, then Started
 	Reset  *storage.Repair // call storage.BeginRepair, then Started
 	Finish bool            // call storage.EndRepair
@@ -38,8 +39,9 @@ const (
 	// no leader until this node votes.
 	probeTimeoutMs = 1500
 
-	// listenMs is how long a damaged node that knows no peer waits to be dialled. Its log may have
-	// lost the entries that added other members, and those dial it several times a second.
+	// listenMs is how long a damaged node that knows no peer waits to be dialed. Its log may have lost
+	// the entries that added other members. If such members exist, they dial it several times a
+	// second.
 	listenMs = 1000
 
 	maxAddresses = 256
@@ -48,16 +50,16 @@ const (
 // startup is the state of a member that has not opened its directory.
 type startup struct {
 	finding   storage.Finding
-	known     *members.Configuration // the newest that is readable; nil before the check
-	addresses []string               // of the peers
+	known     *members.Configuration // the newest readable configuration; nil before the check
+	addresses []string               // the peers' addresses
 	next      int                    // the position of the address to ask next
 	dialled   bool                   // a node of its cluster has tried to connect
 
 	quarantine *quarantine // nil unless it asks to be replaced
 }
 
-// Checked takes the result of storage.Precheck. It also takes damage that was found later, while
-// the log was being opened.
+// Checked handles the result of storage.Precheck. It is also called for damage that was found
+// later, while the log was being opened.
 func (m *Membership) Checked(f storage.Finding) {
 	if m.startup == nil {
 		m.startup = &startup{}
@@ -101,8 +103,9 @@ func (m *Membership) isAlone() bool {
 		held.Incarnation == id.Incarnation
 }
 
-// probe asks the next peer how much of this node's log the leader counts. It sends a join
-// request, which changes nothing for a member. After the last peer, the node opens its log.
+// probe asks the next peer for the leader's match index for this node, which shows whether the torn
+// write was acknowledged. It uses a join request, which changes nothing for an existing member. If
+// no peer is left to ask, the node opens its log.
 func (m *Membership) probe() {
 	s := m.startup
 	if s.next == len(s.addresses) {
@@ -114,7 +117,7 @@ func (m *Membership) probe() {
 	s.next++
 }
 
-// onTornTailAnswered takes the answer to a Step.Probe, or nil if there was none.
+// onTornTailAnswered handles the answer to a Step.Probe. r is nil if there was no answer.
 func (m *Membership) onTornTailAnswered(r *wire.HelloReply) {
 	f := &m.startup.finding
 	var g grant
@@ -136,7 +139,8 @@ func (m *Membership) onTornTailAnswered(r *wire.HelloReply) {
 	}
 }
 
-// Started takes the directory after a Step.Open or Step.Reset, and begins to take part with it.
+// Started resets the Membership to the directory that a Step.Open or Step.Reset has opened, and
+// calls Begin.
 func (m *Membership) Started(s storage.Startup) {
 	next := New(s, m.config)
 	next.effects.Log = append(m.effects.Log, next.effects.Log...)
@@ -156,7 +160,7 @@ func (m *Membership) AwaitsDisk() bool {
 }
 
 // refuseDuringStartup refuses a peer while the directory is not open. It keeps the peer's address,
-// which the damaged log may have lost.
+// because a damaged log may no longer have that address.
 func (m *Membership) refuseDuringStartup(h wire.Hello) wire.HelloReply {
 	s, id := m.startup, &m.identity
 	if m.isDialFrom(id.Cluster, h) {

@@ -6,9 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// allowedVersion returns the version to which this node lets a leader raise the cluster. No leader
-// lowers a version, so api.MinHeldVersion holds every later one too, even before this node has read
-// its log.
+// allowedVersion returns the version to which this node lets a leader raise the cluster. Under
+// --hold-upgrades that is normally api.MinHeldVersion. No leader lowers the version, so this value
+// also holds a cluster at any later version, and the node need not read its log first.
 func (m *Membership) allowedVersion() uint64 {
 	switch h := &m.config.Hello; {
 	case h.Features&wire.FeatureHold == 0:
@@ -24,7 +24,8 @@ func (m *Membership) agreedVersion() uint64 {
 	if m.rules.Version >= api.ClusterVersion {
 		return m.rules.Version
 	}
-	// This node counts even if it has just removed itself, because it still reads what it appends.
+	// Include this node even if it has just removed itself, because as the leader it must still read
+	// the entries that it appends.
 	agreed := min(api.ClusterVersion, m.allowedVersion())
 	for _, id := range m.inForce.All() {
 		held, _ := m.inForce.Roster.Holder(uint64(id))
@@ -39,7 +40,8 @@ func (m *Membership) agreedVersion() uint64 {
 // may come back with an older release.
 func (m *Membership) versionOf(e members.Entry) uint64 {
 	c := m.contact(e.Node)
-	// A held founder announces its version once it has found out whether the cluster is new.
+	// A founder with --hold-upgrades announces its final version only once it has a cluster, because
+	// that version depends on whether the cluster is new.
 	undecided := c.hello.Cluster == "" && c.hello.Features&wire.FeatureHold != 0
 	if !c.connected || c.hello.Incarnation != e.Incarnation || undecided {
 		return 0
