@@ -1,15 +1,17 @@
-// Package search finds the members of a cluster that have moved to another address. It is a value:
-// it does no I/O, starts no goroutine and reads no clock.
+// Package search finds the members of a cluster that have moved to another address. It does no I/O,
+// starts no goroutine and reads no clock.
 //
 // # The problem
 //
 // The log records an address for each member, but only a majority can change that record. If the
-// nodes come back at other addresses, as pods do, they must find each other before they have one.
+// nodes restart at other addresses, as pods do, they must find each other before they have a
+// majority.
 //
 // # The terms
 //
 // An inquiry asks an address which node listens there. It carries nothing about the sender, so it
-// has no effect on a stranger. A hint is an address that is worth an inquiry:
+// has no effect on a stranger (a node that is not the expected member). A miss is a dial that has
+// not led to a connection. A hint is an address that is worth an inquiry:
 //
 //   - each address of --cluster, whichever member advertises it;
 //   - the address from which the missing member last dialed this node;

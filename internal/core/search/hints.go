@@ -5,8 +5,8 @@ import "maps"
 const (
 	// backoffMs is the delay between two inquiries of one address.
 	backoffMs = 250
-	// maxHints is the number of hints above which the useless ones are dropped. A peer may dial from
-	// ever new addresses.
+	// maxHints is the number of hints above which Inquire drops the idle hints at which no member has
+	// answered. A limit is needed because a peer may keep dialing from new addresses.
 	maxHints = 512
 )
 
@@ -23,8 +23,8 @@ type hint struct {
 	member   uint64 // the Answer.Member of the last inquiry
 }
 
-// Inquire returns an inquiry for each address that is not empty and has no open one. The node must
-// call Answered for each.
+// Inquire returns an inquiry for each address, except for empty addresses and those whose last
+// inquiry has not ended yet. The node must call Answered for each inquiry.
 func (s *Search) Inquire(f Facts, addresses ...string) (inquiries []Inquiry) {
 	for _, address := range addresses {
 		h := s.hints[address]
@@ -41,9 +41,10 @@ func (s *Search) Inquire(f Facts, addresses ...string) (inquiries []Inquiry) {
 	return inquiries
 }
 
-// delayMs returns the delay of the next inquiry of a hint. The members that have been found share
-// one inquiry in each backoff, so that a search costs as little in a large cluster as in a small
-// one. With four peers, each of those members is asked once a second.
+// delayMs returns the delay before the next inquiry of a hint. The addresses of members that have
+// been found are asked less often: together they get about one inquiry per backoffMs. So a search
+// costs as little in a large cluster as in a small one. With four peers, each such member is asked
+// once a second.
 func (s *Search) delayMs(h hint, f Facts) uint64 {
 	switch {
 	case !h.wasAsked:

@@ -12,7 +12,7 @@ const maxRoutesBytes = 4 << 10
 // EncodeRoutes returns the addresses at which this node reaches its peers, for its answer to an
 // inquiry.
 func (s *Search) EncodeRoutes(f Facts) string {
-	const overheadBytes = 28 // of an ID and its punctuation
+	const overheadBytes = 28 // for a node ID and the JSON punctuation
 	routes := map[uint64]string{}
 	bytes := 0
 	for _, peer := range f.Peers {
@@ -26,8 +26,9 @@ func (s *Search) EncodeRoutes(f Facts) string {
 	return string(encoded)
 }
 
-// takeRoutes stores where a peer reaches the members that this node does not. Such an address is
-// asked only after another miss, because it may be a tunnel of that peer's own.
+// takeRoutes stores the addresses that a peer reports for the members which this node does not
+// reach. Such an address gets an inquiry only after the next failed dial, because it may be a
+// tunnel that is meant only for that peer.
 func (s *Search) takeRoutes(encoded string, f Facts) {
 	var routes map[uint64]string
 	if json.Unmarshal([]byte(encoded), &routes) != nil {

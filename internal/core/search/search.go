@@ -2,13 +2,13 @@ package search
 
 import "slices"
 
-// Search holds what a node has found out about the addresses of the members.
+// Search holds a node's findings about the addresses of the members.
 type Search struct {
 	locations map[uint64]*location // by node ID
 	hints     map[string]hint      // by address
 }
 
-// location is what is known about a peer's address, apart from the one that it advertises.
+// location holds the known addresses of a peer, apart from the one that it advertises.
 type location struct {
 	route    Route
 	source   string // the host from which it last dialed this node, with the port that it advertises
@@ -16,14 +16,14 @@ type location struct {
 	reported string // where another member reaches it, while this node does not
 }
 
-// Route is where the search would have a peer dialed.
+// Route is the search's advice on where to dial a peer.
 type Route struct {
-	Address   string // at which the peer has answered, or that SetRoute gave; "": there is none
+	Address   string // where the peer has answered, or the address from SetRoute; "" if none
 	WasMissed bool   // the last dial has failed at Address, so the next one should go elsewhere
 	Awaited   string // no dial should begin until the inquiry of this address has ended
 }
 
-// Facts is what a node knows from outside the search, at the time of a call.
+// Facts holds the node's current state, which it passes to each call that needs it.
 type Facts struct {
 	Self  uint64 // the node's own ID
 	Peers []Peer // all other nodes that it knows of, in ascending order
@@ -35,7 +35,7 @@ type Peer struct {
 	IsConnected bool // both sides have accepted a handshake, and no connection has broken since
 }
 
-// Result is what the node must do after an event.
+// Result lists the actions that the node must take after an event.
 type Result struct {
 	Redial    bool // a Route may have changed
 	Inquiries []Inquiry
@@ -60,7 +60,8 @@ func (s *Search) location(node uint64) *location {
 // Route returns the route to a peer.
 func (s *Search) Route(node uint64) Route { return s.location(node).route }
 
-// SetRoute takes a peer's address from a source that needs no inquiry, such as the grant of a join.
+// SetRoute sets the route to a peer, from a source that needs no inquiry, such as the grant of a
+// join.
 func (s *Search) SetRoute(node uint64, address string) { s.location(node).route.Address = address }
 
 // Prefer holds back the dials to a peer until an inquiry has shown whether it is at an address.
@@ -72,10 +73,10 @@ func (s *Search) Prefer(node uint64, address string, f Facts) []Inquiry {
 // Forget drops all that is known about a peer, which has left or advertises another address.
 func (s *Search) Forget(node uint64) { delete(s.locations, node) }
 
-// CalledFrom takes the address at which a peer that has just dialed this node may be listening.
+// CalledFrom records an address at which a peer that has just dialed this node may be listening.
 func (s *Search) CalledFrom(node uint64, address string) { s.location(node).source = address }
 
-// Reached takes the address at which a dial has connected to a peer.
+// Reached records the address at which a dial has connected to a peer.
 func (s *Search) Reached(node uint64, address string) {
 	l := s.location(node)
 	l.dialed = address
@@ -95,12 +96,12 @@ type Miss struct {
 	Node    uint64
 	Address string
 
-	NeedsNoSearch bool     // the peer has answered and refused, or this node is no member yet
+	NeedsNoSearch bool     // the peer itself has refused, or this node is not a member
 	MetStranger   bool     // another node has answered
 	Given         []string // the hints from this node's flags and configuration
 }
 
-// Missed takes a failed dial, and begins or continues the search for that peer.
+// Missed records a failed dial, and begins or continues the search for that peer.
 func (s *Search) Missed(m Miss, f Facts) Result {
 	l := s.location(m.Node)
 	l.dialed = ""
@@ -116,21 +117,21 @@ func (s *Search) Missed(m Miss, f Facts) Result {
 	for _, peer := range f.Peers {
 		hints = append(hints, s.reachedAt(peer.Node, f))
 	}
-	// The dials themselves try these two addresses.
+	// These two addresses need no inquiry, because the transport dials them anyway.
 	isDialed := func(hint string) bool { return hint == m.Address || hint == route.Address }
 	hints = slices.DeleteFunc(hints, isDialed)
 	return Result{Redial: route.Address != "" || route.WasMissed, Inquiries: s.Inquire(f, hints...)}
 }
 
-// Answer is the end of an inquiry.
+// Answer is the result of an inquiry.
 type Answer struct {
 	Address string
 	Member  uint64 // the member that has answered, which may be this node; 0: a stranger, or nobody
 	Routes  string // the result of Search.EncodeRoutes at that member
 }
 
-// Answered takes the end of an inquiry. If a peer that this node does not reach has answered, its
-// address becomes the route to it.
+// Answered records the result of an inquiry. If the answer comes from a peer that this node does
+// not reach, the inquired address becomes the route to that peer.
 func (s *Search) Answered(a Answer, f Facts) (r Result) {
 	s.hints[a.Address] = hint{wasAsked: true, member: a.Member}
 	for _, peer := range f.Peers {
