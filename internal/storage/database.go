@@ -6,8 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// DatabaseFaultName is the file in which a node with its state on disk records that the program's
-// database is unusable. Only a running node can tell that, but `recover` must know it too.
+// DatabaseFaultName is the file in which a node with its state on disk records that the
+// application's database is unusable. Only a running node can detect that, but `recover` needs the
+// information too.
 const DatabaseFaultName = "database-fault"
 
 // RestoreMarkName is the file that holds the position of a Restore which the program's loop has not
@@ -17,12 +18,12 @@ const RestoreMarkName = "database-restore"
 // DatabaseFault is the content of the file DatabaseFaultName. The zero value stands for no file.
 type DatabaseFault struct {
 	Kind  string // DatabaseOutdated or DatabaseDiverged
-	Cause string // for people
+	Cause string // a message for the operator
 }
 
 // The kinds of a DatabaseFault.
 const (
-	DatabaseOutdated = "outdated" // or lost, or foreign: it lacks the state of the node's snapshot
+	DatabaseOutdated = "outdated" // old, lost or foreign: it lacks the state of the node's snapshot
 	DatabaseDiverged = "diverged" // its replies differed from the majority's, or it lacks a Restore
 )
 

@@ -17,8 +17,8 @@
 // other:
 //
 //   - the identity is missing, but a log or a snapshot exists;
-//   - the identity file was replaced by an older copy, which counts fewer starts than the mark
-//     does, or names no cluster although there is a log;
+//   - the identity file was replaced by an older copy, which counts fewer starts than the log's
+//     mark file (wal/mark.go) does, or names no cluster although there is a log;
 //   - the log is missing, although the identity names a cluster and the mark records that the log
 //     had begun;
 //   - the log begins after an entry that no snapshot covers.

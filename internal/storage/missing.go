@@ -34,15 +34,15 @@ func (s *Store) Missing(dir *disk.Owned, id Identity) []string {
 	return slices.Compact(names)
 }
 
-// supersedes reports whether stored was written by the same process as id, or by an earlier process
-// of the same incarnation.
+// supersedes reports whether the identity stored was written by the process whose identity is id,
+// or by an earlier process of the same incarnation.
 func (id Identity) supersedes(stored Identity) bool {
 	return stored.Incarnation == id.Incarnation && stored.Cluster == id.Cluster &&
 		stored.Boot <= id.Boot && stored.Unfinished == ""
 }
 
-// CheckOwner returns nil if a directory has the identity of a running node, and ErrOtherData if it
-// has another. Any other error is from LoadIdentity.
+// CheckOwner returns nil if a directory belongs to the running node whose identity is id, and
+// ErrOtherData if it has another identity. Any other error is from LoadIdentity.
 func CheckOwner(dir disk.Dir, id Identity) error {
 	stored, err := LoadIdentity(dir)
 	if err == nil && !id.supersedes(stored) {
@@ -51,9 +51,10 @@ func CheckOwner(dir disk.Dir, id Identity) error {
 	return err
 }
 
-// CheckReplacement returns nil if a running node may write its files into a directory that has
-// taken the place of the original: a copy of it, or a directory without data if the original is
-// gone. An original that returned, as a mount does at the next boot, would lack the later writes.
+// CheckReplacement returns nil if a running node may write its files into dir, which has taken the
+// path of its original directory. dir must be a copy of the original, or else have no data. In the
+// second case the original must be gone: if it came back, as a mount does at the next boot, it
+// would lack the later writes.
 func CheckReplacement(dir, original disk.Dir, id Identity) error {
 	if err := CheckOwner(dir, id); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -73,14 +74,16 @@ func HoldsData(name string) bool {
 	return wal.IsSegment(name) || snapshot.IsFile(name) || isJournalSegment(name)
 }
 
-// isJournalSegment checks the whole name. A program's own file may have the same prefix, and the
-// node could never rewrite that file.
+// isJournalSegment reports whether name is a segment of the journal. It checks the whole name,
+// because an application's own file may have the same prefix, and the node could never rewrite that
+// file.
 func isJournalSegment(name string) bool {
 	number, hasPrefix := strings.CutPrefix(name, JournalPrefix)
 	return hasPrefix && len(number) == 16 && strings.Trim(number, "0123456789abcdef") == ""
 }
 
-// IsNodeFile reports whether a node, and not its program, writes a name in the data directory.
+// IsNodeFile reports whether a file in the data directory belongs to the node, and not to the
+// application.
 func IsNodeFile(name string) bool {
 	others := []string{
 		disk.LockName, identityName, ServiceName, DatabaseFaultName, RepairName, AsideName,

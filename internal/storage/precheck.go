@@ -15,10 +15,10 @@ type DamageError = disk.DamageError
 
 // Finding is the result of Precheck. Damage and Torn are both nil if the directory is clean.
 type Finding struct {
-	Damage *disk.DamageError // for which Open refuses the directory, and which a repair cures
+	Damage *disk.DamageError // damage that makes Open fail, and that a repair fixes
 
-	// Torn is an invalid last write, which Open cuts. It was either interrupted, or damaged after it
-	// was acknowledged: the directory does not show which. Last is the last entry before it.
+	// Torn is an invalid last write, which Open truncates. It was either interrupted, or damaged after
+	// it was acknowledged: the directory does not show which. Last is the last entry before it.
 	Torn *disk.DamageError
 	Last raft.Index
 
@@ -28,13 +28,13 @@ type Finding struct {
 }
 
 // Precheck reads a member's directory as OpenIdentity and Open do, but changes no file. It returns
-// an error for anything that a repair does not cure; see Diagnose.
+// an error for any problem that a repair cannot fix; see Diagnose.
 //
 // With --self-repair, a starting node therefore reads its log and snapshot one more time.
 func Precheck(dir disk.Dir) (Finding, error) { return PrecheckAnd(dir, nil) }
 
-// PrecheckAnd is like Precheck, and passes what it has read of a clean directory to a further
-// check, unless that is nil.
+// PrecheckAnd is like Precheck. If the directory is clean and check is not nil, it also calls check
+// with the identity and the data that it has read.
 func PrecheckAnd(dir disk.Dir, check func(Identity, Restored) error) (f Finding, err error) {
 	id, err := examine(dir)
 	if err == nil {

@@ -17,15 +17,16 @@ const oldIdentity = "identity.old"
 // Archive is where Recover keeps the old files of a directory. It is an interface because a
 // disk.Dir has no subdirectories.
 type Archive interface {
-	// Prepare makes the archive empty, and keeps elsewhere what it held.
+	// Prepare creates an empty archive. It moves any earlier archive elsewhere.
 	Prepare() error
 	// Move moves a file of the directory into the archive, durably.
 	Move(name, newName string) error
 }
 
-// Recover makes a stopped node's directory a restored one, with the data that ReadStopped found in
-// it. Replacing the identity is the commit point. After a crash before that, the directory is the
-// old member's. After a later crash it gives an *UnfinishedError: call FinishRecovery.
+// Recover converts a stopped node's directory to a restored directory, with the data that
+// ReadStopped found in it. Replacing the identity is the commit point. After a crash before that
+// point, the directory still belongs to the old member. After a later crash, reading the directory
+// returns an *UnfinishedError, and the caller must call FinishRecovery.
 func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 	if id, err := LoadIdentity(dir); err == nil && id.Restored() && s.Damage == nil {
 		return id.Origin, dir.Sync() // an earlier call may have been killed before its last sync
@@ -52,11 +53,13 @@ func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 	return origin, FinishRecovery(dir, archive)
 }
 
-// recoveredName is an empty file that tells a recovered directory from a restored one. The archive
-// cannot: a user may move it away, or leave it behind when emptying the directory.
+// recoveredName is an empty file that marks a directory as made by a recovery, and not by a
+// restore. The archive cannot serve as that marker: a user may move it away, or leave it behind
+// when emptying the directory.
 const recoveredName = "identity.recovered"
 
-// IsRecovered reports whether Recover has made a directory. Releases up to 0.13 left no such trace.
+// IsRecovered reports whether a directory was made by Recover. It returns false for a recovery by
+// release 0.13 or earlier, which wrote no marker.
 func IsRecovered(dir disk.Dir) (bool, error) {
 	names, err := dir.List()
 	return slices.Contains(names, recoveredName), err

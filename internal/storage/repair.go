@@ -27,13 +27,14 @@ const (
 // Each repair adds about 60 bytes to the roster, which raft.MaxDirectoryBytes limits.
 type Repair struct {
 	Cluster   string   `json:"cluster"`
-	Origin    Origin   `json:"origin,omitzero"` // of that cluster
+	Origin    Origin   `json:"origin,omitzero"` // that cluster's origin
 	Damaged   string   `json:"damaged"`         // the incarnation that was removed
-	Addresses []string `json:"addresses"`       // of the peers to ask to join
+	Addresses []string `json:"addresses"`       // where to send join requests
 	Attempt   int      `json:"attempt"`         // counts the repairs since the node last voted, from 1
 	Keep      bool     `json:"keep"`            // the disk has room for the damaged files beside a new copy
 
-	// Node is the directory's node ID, which its configuration may not have; 0 up to release 0.5.
+	// Node is the directory's node ID, which the node's flags may not give. Releases up to 0.5 left it
+	// 0.
 	Node uint64 `json:"node,omitempty"`
 }
 
@@ -101,8 +102,8 @@ func dataFiles(dir disk.Dir) ([]string, error) {
 	}), err
 }
 
-// reset moves the old files away, and opens the empty directory. The identity goes last, because it
-// shows the next start that the move is incomplete.
+// reset moves the old files away, and opens the empty directory. It moves the identity last, so
+// that after a crash the old identity shows the next start that the move is incomplete.
 func (r *Repair) reset(dir disk.Dir, want Identity) (Identity, error) {
 	names, err := dataFiles(dir)
 	if err == nil {

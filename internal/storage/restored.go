@@ -22,10 +22,10 @@ import (
 // files of the snapshot format. Once its node has formed a cluster, it replays them, begins its log
 // with the result (Store.Replay), and removes them.
 //
-// The descriptions of both files are identical:
+// Both files have the same snapshot metadata. Their contents are:
 //
-//   - restored-state: the replicated state. If the description has index 0, there is none, and its
-//     voters are the old cluster's first.
+//   - restored-state: the replicated state. If the metadata has index 0, there is no state, and the
+//     voters in the metadata are the old cluster's first members.
 //   - restored-log: the entries after it, each: kind (1), term (8), length (4), data.
 const (
 	restoredState = "restored-state" // Source.Snapshot and Source.Content
@@ -43,7 +43,7 @@ const (
 // UnfinishedError means that the command that was writing a restored directory was interrupted.
 type UnfinishedError struct {
 	Command string // restore or recover
-	Origin  Origin // of recover
+	Origin  Origin // set only for recover
 }
 
 func (e *UnfinishedError) Error() string {
@@ -132,7 +132,7 @@ func CheckEmpty(dir disk.Dir) error {
 	return &NotEmptyError{File: names[0]}
 }
 
-// writerFunc is a function as an io.WriterTo. It does not count the bytes.
+// writerFunc adapts a function to io.WriterTo. Its WriteTo always returns a count of 0.
 type writerFunc func(io.Writer) error
 
 func (f writerFunc) WriteTo(w io.Writer) (int64, error) { return 0, f(w) }
@@ -244,7 +244,7 @@ func readRestoredEntry(r io.Reader, index raft.Index) (raft.Entry, error) {
 		return raft.Entry{}, err
 	}
 	size := int64(binary.LittleEndian.Uint32(head[9:]))
-	var data bytes.Buffer // grows with the bytes that are really there
+	var data bytes.Buffer // grows as it reads, since a damaged size could be huge
 	if _, err := io.CopyN(&data, r, min(size, wal.MaxEntryBytes)); err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
@@ -276,9 +276,10 @@ func verifyRestored(dir disk.Dir) error {
 }
 
 // Replay turns the directory's restored data, if it has any, into the beginning of its log, and
-// removes it. log is what Open found, and the result is what it would find now. replay is called
-// only if the log is still empty; it applies the data, and returns a snapshot of the result. After
-// a crash the next start goes on.
+// removes that data. The argument log is the state that Open found, and the result is the state
+// that Open would find now. The function replay is called only if the log is still empty. It must
+// apply the data, and return a snapshot of the result. After a crash, the next start continues the
+// work.
 func (s *Store) Replay(
 	id Identity, log raft.Restored, replay func(Source) (raft.SnapshotMeta, io.WriterTo, error),
 ) (raft.Restored, error) {
@@ -288,7 +289,8 @@ func (s *Store) Replay(
 	if held, err := HoldsRestored(s.dir); !held {
 		return log, err
 	}
-	// A founder that has joined instead copies the same data from the leader.
+	// Skip the replay if this node has joined the cluster instead of founding it (Admitted > 0),
+	// because it then copies the same data from the leader.
 	if log.Snapshot.LastIncludedIndex == 0 && id.Admitted == 0 {
 		src, err := OpenRestored(s.dir)
 		if err != nil {

@@ -12,8 +12,8 @@ import (
 // first that is damaged or missing. It can run at any time. It reads the large files through dir,
 // which is the store's directory and may pace the reads.
 //
-// A running node still has in memory all that its files held. To replace them, it calls Seal,
-// saves a snapshot that includes the sealed log, and calls DropOld.
+// A running node still has the contents of its files in memory. To replace damaged files, it calls
+// Seal, saves a snapshot that includes the sealed log, and calls DropOld.
 func (s *Store) Scrub(dir disk.Dir) error {
 	dir.Uncache(identityName)
 	if _, err := LoadIdentity(dir); err != nil {
@@ -25,7 +25,8 @@ func (s *Store) Scrub(dir disk.Dir) error {
 	for _, info := range s.listSnapshots() {
 		dir.Uncache(info.Name)
 		err := snapshot.Verify(dir, info)
-		if err != nil && slices.Contains(s.listSnapshots(), info) { // or else it was released meanwhile
+		// Ignore the error if the snapshot was released meanwhile.
+		if err != nil && slices.Contains(s.listSnapshots(), info) {
 			return disk.Missing(info.Name, err)
 		}
 	}

@@ -22,8 +22,9 @@ type Source struct {
 	Cluster string // the ID of the cluster that the data comes from
 	Service string // the name of the application that wrote it; "": not known
 
-	// Snapshot describes Content. If the data begins with entry 1, its index is 0 and Content is nil,
-	// and its Members are the cluster's first. Otherwise its Members are not used.
+	// Snapshot describes Content. If the data begins with entry 1, the snapshot's index is 0, Content
+	// is nil, and Snapshot.Members is the cluster's first configuration. Otherwise Snapshot.Members is
+	// not used.
 	Snapshot raft.SnapshotMeta
 	Content  func() (io.ReadCloser, error)
 
@@ -38,8 +39,8 @@ type Stopped struct {
 	Node uint64        // 0 in a restored directory that no node has used
 	Last raft.Position // of the last entry of Source, or of its snapshot
 
-	// Damage is why a node would not start on the directory; nil: it would. Source then has what is
-	// still readable, which may be nothing.
+	// Damage is the reason why a node would not start on the directory, or nil. If it is set, Source
+	// has the data that is still readable, which may be nothing.
 	Damage *disk.DamageError
 }
 
@@ -77,7 +78,7 @@ func ReadStopped(dir disk.Dir) (*Stopped, error) {
 	return s, nil
 }
 
-// read reads the directory as a start does.
+// read fills s from the directory, which it reads the way a starting node does.
 func (s *Stopped) read(dir disk.Dir, id Identity) error {
 	if id.Cluster == "" && id.Origin.IsZero() {
 		return ErrNoData
@@ -109,7 +110,8 @@ func (s *Stopped) read(dir disk.Dir, id Identity) error {
 	return nil
 }
 
-// take sets the source to a snapshot, which may be zero, and those of the entries that follow it.
+// take sets the source to the snapshot base, which may be zero, and to the elements of entries that
+// come after base.
 func (s *Stopped) take(dir disk.Dir, id Identity, base snapshot.Info, entries []raft.Entry) {
 	s.Last = raft.Position{Index: base.Index, Term: base.Term}
 	s.Snapshot = raft.SnapshotMeta{LastIncludedIndex: base.Index, LastIncludedTerm: base.Term}
@@ -139,7 +141,7 @@ func (s *Stopped) take(dir disk.Dir, id Identity, base snapshot.Info, entries []
 	}
 }
 
-// salvage finds the newest state that the valid parts of a damaged directory lead to: a valid
+// salvage sets the source to the newest state that can be rebuilt from a damaged directory: a valid
 // snapshot, or the empty state, and the entries that follow it without a gap.
 func (s *Stopped) salvage(dir disk.Dir, id Identity) error {
 	log, err := wal.Salvage(dir)
@@ -176,8 +178,8 @@ func (s *Stopped) salvage(dir disk.Dir, id Identity) error {
 	return nil
 }
 
-// continues reports whether consecutive entries include the last one of a snapshot, or begin right
-// after it.
+// continues reports whether the consecutive entries of run include the last entry of the snapshot
+// base, or begin right after it.
 func continues(run []raft.Entry, base snapshot.Info) bool {
 	first := run[0].Index
 	if first > base.Index {
@@ -187,8 +189,9 @@ func continues(run []raft.Entry, base snapshot.Info) bool {
 	return at < raft.Index(len(run)) && run[at].Term == base.Term
 }
 
-// guessIdentity returns the first members as a damaged identity file still shows them, or else only
-// the given node. A replay from entry 1 needs their IDs.
+// guessIdentity returns an identity whose Peers are the founders' IDs that are still legible in a
+// damaged identity file. If none is legible, Peers has only the given node. A replay from entry 1
+// needs these IDs.
 func guessIdentity(dir disk.Dir, node uint64) (id Identity) {
 	text, _ := readFile(dir, identityName, identityMax)
 	_, peers, _ := strings.Cut(string(text), `"peers"`)

@@ -8,19 +8,21 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// Startup is a directory at the beginning of a node's start.
+// Startup describes a data directory as Start or BeginRepair has left it.
 type Startup struct {
 	Identity Identity
 	Repair   *Repair // nil unless a repair is under way
 
-	// Unchecked is set if no file has changed yet, and so Identity.Boot does not count this start.
-	// The caller must call Precheck and then OpenIdentity before it speaks under the identity.
+	// Unchecked is set if Start has changed no file, so Identity.Boot does not count this start yet.
+	// The caller must call Precheck and then OpenIdentity before it acts as a member under the
+	// identity.
 	Unchecked bool
 }
 
 // Start is the first step of a node's start. It continues an interrupted repair, and then calls
-// OpenIdentity. With precheck, it leaves a member's directory unchanged instead. If want.Node is 0,
-// a member or a founder keeps its node ID, and any other directory has none.
+// OpenIdentity. If precheck is set and the directory is a member's, it changes nothing, and sets
+// Startup.Unchecked instead. If want.Node is 0, a member or a founder keeps its stored node ID, and
+// any other directory has none.
 func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 	if s.Repair, err = loadRepair(dir); err != nil {
 		return s, err

@@ -24,7 +24,8 @@ func (d osDir) SetAside(name string) error {
 
 func (d osDir) ClearAside() error { return os.RemoveAll(d.path(AsideName)) }
 
-// A Mem keeps the files that were set aside with the others, under names that List leaves out.
+// A Mem stores the files that were set aside among its other files, under names with this prefix.
+// List omits those names.
 const asidePrefix = AsideName + "/"
 
 func isAside(name string) bool { return strings.HasPrefix(name, asidePrefix) }

@@ -6,7 +6,8 @@ import (
 	"unsafe"
 )
 
-// DirectUnit is the number of bytes that must divide the offset and the length of a direct write.
+// DirectUnit is the alignment of direct I/O: the offset and the length of a direct write must be
+// multiples of it.
 const DirectUnit = 4096
 
 // maxDirectBytes bounds one direct write, and so the buffer that a file keeps.
@@ -14,7 +15,7 @@ const maxDirectBytes = 1 << 20
 
 func (f *osFile) WriteDirectly() {
 	if f.direct = setDirect(f.File, true); f.direct {
-		Uncache(f.File) // or each write would have to drop the pages that it replaces
+		Uncache(f.File) // otherwise each write would have to evict the cached pages that it replaces
 	}
 }
 

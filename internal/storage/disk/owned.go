@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An Owned returns these errors inside a *FullError. As on a full disk, its caller must go on and
-// retry, because the caller's memory may hold the last copy of the data.
+// An Owned returns these errors inside a *FullError. As on a full disk, the caller must keep
+// running and retry, because its memory may hold the last copy of the data.
 var (
 	ErrDeleted    = errors.New("deleted by another process")
 	ErrDirDeleted = fmt.Errorf("the directory was %w", ErrDeleted)
@@ -25,13 +25,15 @@ var (
 // Only one goroutine at a time may call Reclaim or Close.
 type Owned struct {
 	given    string      // the path as it was passed to Own
-	absolute string      // the same path from the root, as of then
-	working  fs.FileInfo // the working directory then
+	absolute string      // the result of makeAbsolute for that path
+	working  fs.FileInfo // the working directory at the time of Own
 
 	hasOtherData atomic.Bool
 
 	unlock func()
-	former []*os.File // stay open, because a call may still be using their descriptors
+	// former holds the directories that Reclaim has left. They stay open, because a call may still be
+	// using their descriptors.
+	former []*os.File
 
 	mu    sync.Mutex // is never held during I/O
 	dir   *os.File
@@ -87,8 +89,8 @@ func (d *Owned) descriptor() int { return int(d.current().Fd()) }
 
 func (d *Owned) path(name string) string { return osDir(d.absolute).path(name) }
 
-// SetHasOtherData sets whether another node's data is in the directory. While it is, changes fail
-// as if the directory were deleted.
+// SetHasOtherData records whether another node's data is in the directory. While has is true,
+// changes to the directory fail as if it were deleted.
 func (d *Owned) SetHasOtherData(has bool) { d.hasOtherData.Store(has) }
 
 // pathError describes a failed call on a file. It returns nil for nil.
@@ -142,7 +144,8 @@ func (d *Owned) Create(name string) (File, error) {
 	return file, err
 }
 
-// Rename implements Dir. Neither name is on record meanwhile, so that Missing reports neither.
+// Rename implements Dir. It drops the records of both names during the rename, so that a concurrent
+// call of Missing reports neither.
 func (d *Owned) Rename(oldName, newName string) error {
 	if d.hasOtherData.Load() {
 		return d.pathError("rename", oldName, unix.ENOENT)
@@ -164,7 +167,7 @@ func (d *Owned) Rename(oldName, newName string) error {
 func (d *Owned) Remove(name string) error {
 	own := d.record(name, nil)
 	if d.hasOtherData.Load() {
-		// The node's own files must still go: a released segment that stayed would leave a gap.
+		// Still remove the node's own files: a released segment that stayed would leave a gap in the log.
 		if found, _ := identify(d.descriptor(), name); own == nil || *own != found {
 			return d.pathError("remove", name, unix.ENOENT)
 		}

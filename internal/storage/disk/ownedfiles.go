@@ -24,15 +24,16 @@ func (id fileID) hasInodeOf(found fileID) bool {
 	return id.device == found.device && id.inode == found.inode
 }
 
-// matches reports whether found is the same file. Some shared folders renumber a closed file
-// once it has left the kernel's cache, so such a file also matches by its size and time.
+// matches reports whether found is the same file. Some shared folders give a closed file a new
+// inode number once it has left the kernel's cache. So a file that is not open for writing also
+// matches by its size and modification time.
 func (id fileID) matches(found fileID) bool {
 	isUnchanged := id.size == found.size && id.modifiedNs == found.modifiedNs
 	return id.hasInodeOf(found) || !id.isWritable && isUnchanged
 }
 
-// find identifies the file that has a name now. If there is none, the result matches no file. If
-// that is not known, the result is nil.
+// find returns the fileID of the file that has the given name now. If no such file exists, it
+// returns an ID that matches no file. On any other error it returns nil.
 func (d *Owned) find(name string) *fileID {
 	id, err := identify(d.descriptor(), name)
 	if err != nil && err != unix.ENOENT {
@@ -41,7 +42,8 @@ func (d *Owned) find(name string) *fileID {
 	return &id
 }
 
-// record sets the file that a name should have, or none for nil, and returns the previous one.
+// record stores id as the file that is expected under name, and returns the previous record. A nil
+// id deletes the record.
 func (d *Owned) record(name string, id *fileID) (previous *fileID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -60,7 +62,8 @@ func (d *Owned) recorded(name string) *fileID {
 	return d.files[name]
 }
 
-// setWritable renews the record of an open file, unless another file has taken its name.
+// setWritable updates the record of an open file with its current size and time, and with
+// isWritable. It does nothing if another file has taken the name.
 func (d *Owned) setWritable(name string, isWritable bool) {
 	found, err := identify(d.descriptor(), name)
 	found.isWritable = isWritable

@@ -23,9 +23,10 @@ func makeAbsolute(path string) string {
 	return absolute
 }
 
-// Path returns the path at which a restart would look for the directory. That is the absolute path,
-// because the program may change its working directory. If it has not, and the absolute path leads
-// nowhere, the working directory may have been renamed, and the given path counts.
+// Path returns the path at which a restart would look for the directory. That is normally the
+// absolute path, because the process may change its working directory. But if the absolute path no
+// longer exists and the process is still in the same working directory, that directory may have
+// been renamed. Path then returns the path that was passed to Own.
 func (d *Owned) Path() string {
 	if d.given == d.absolute {
 		return d.given
@@ -44,7 +45,7 @@ func (d *Owned) hasSameWorkingDir() bool {
 // IsDisplaced reports whether the path no longer leads to this directory.
 func (d *Owned) IsDisplaced() bool {
 	if !filepath.IsAbs(d.absolute) && !d.hasSameWorkingDir() {
-		return false // nothing shows where the path leads
+		return false // the path is relative to a former working directory, so it cannot be checked
 	}
 	found, err := os.Stat(d.Path())
 	if err != nil {
@@ -54,8 +55,9 @@ func (d *Owned) IsDisplaced() bool {
 	return err == nil && !os.SameFile(own, found)
 }
 
-// Reclaim takes the lock again if its file is gone. If another directory has taken the path, and
-// accept returns nil for it, Reclaim moves there. It never creates a directory.
+// Reclaim locks the directory again if the lock file is gone. If another directory has taken the
+// path, and accept returns nil for it, d switches to that directory. Reclaim never creates a
+// directory.
 func (d *Owned) Reclaim(accept func(Dir) error) error {
 	path := d.Path()
 	if !d.IsDisplaced() {
@@ -86,8 +88,9 @@ func (d *Owned) Reclaim(accept func(Dir) error) error {
 	return nil
 }
 
-// checkDevice refuses the mount point of a detached disk, unless this directory is deleted. The
-// next boot would mount the disk again, and the node would start with outdated files.
+// checkDevice returns an error if other is on another device than this directory, unless this
+// directory is deleted. other is then probably the mount point of a detached disk. The next boot
+// would mount the disk again, and the node would start with outdated files.
 func (d *Owned) checkDevice(other *os.File) error {
 	var own, found unix.Stat_t
 	err := errors.Join(unix.Fstat(d.descriptor(), &own), unix.Fstat(int(other.Fd()), &found))
@@ -97,7 +100,8 @@ func (d *Owned) checkDevice(other *os.File) error {
 	return err
 }
 
-// relock locks the directory at path, which is open as dir, unless it has the locked file.
+// relock locks the directory at path, which is open as dir. It does nothing if the lock file there
+// is still the one that d has locked.
 func (d *Owned) relock(path string, dir int) error {
 	found, err := identify(dir, LockName)
 	if err != nil && err != unix.ENOENT {

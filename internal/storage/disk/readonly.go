@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Existing is the directory at path. Unlike OS, it creates nothing.
+// Existing returns the Dir at path. Unlike OS, it does not create the directory.
 func Existing(path string) (Dir, error) {
 	info, err := os.Stat(path)
 	if err == nil && !info.IsDir() {
@@ -36,5 +36,5 @@ func LockShared(path string) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// IsUnreadable reports whether an error is that of a disk which cannot read its data.
+// IsUnreadable reports whether err is EIO, which means that the disk cannot read its data.
 func IsUnreadable(err error) bool { return errors.Is(err, syscall.EIO) }

@@ -38,8 +38,8 @@ func syncOpenDir(dir *os.File) error {
 	return err
 }
 
-// LacksInodes reports whether the file system of path, which need not exist, can take no further
-// file. Its error is then the same as that of a full disk.
+// LacksInodes reports whether the file system of path has no free inodes. path need not exist. Such
+// a file system returns the same error as a full disk.
 func LacksInodes(path string) bool {
 	for {
 		var s syscall.Statfs_t

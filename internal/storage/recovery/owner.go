@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// adoptOwner gives the entries of a directory to the directory's owner. An operator runs restore
-// and recover as root, and the node that runs as another user could not read what they wrote.
+// adoptOwner makes the owner of a directory the owner of its files and its archive too, if this
+// process runs as root. An operator may run restore or recover as root, and a node that runs as
+// another user could otherwise not read the new files.
 func adoptOwner(path string) error {
 	info, err := os.Stat(path)
 	if err != nil || os.Geteuid() != 0 {

@@ -33,7 +33,8 @@ type Survivor struct {
 	Origin storage.Origin    // its cluster, and its last readable entry
 	Damage *disk.DamageError // nil: it is intact
 
-	// Database is why the node has found its program's database unusable, if it has.
+	// Database is the fault that the node has recorded for its application's database. It is zero if
+	// there is none.
 	Database storage.DatabaseFault
 
 	Restored   bool // it is a restored directory already
@@ -77,10 +78,10 @@ func examine(dir disk.Dir) (Survivor, *storage.Stopped, error) {
 	}, s, nil
 }
 
-// Recover makes a stopped node's directory a restored one, with every readable entry, if it belongs
-// to the given cluster. It returns what the directory was before. After a crash or an error it can
-// be called again. The errors are those of Open and of the disk, *ClusterError,
-// ErrNothingReadable and ErrDatabase.
+// Recover converts a stopped node's directory to a restored directory, with every readable entry,
+// if it belongs to the given cluster. It returns a description of the directory before the
+// recovery. After a crash or an error it can be called again. The errors are those of Open and of
+// the disk, *ClusterError, ErrNothingReadable and ErrDatabase.
 func Recover(path, cluster string) (Survivor, error) {
 	dir, err := disk.Existing(path)
 	if err != nil {
@@ -111,15 +112,15 @@ func Recover(path, cluster string) (Survivor, error) {
 	return survivor, cmp.Or(err, adoptOwner(path))
 }
 
-// precheck refuses a directory that is in use or has another cluster's identity. Unlike the
-// exclusive lock, it writes nothing.
+// precheck refuses a directory that is in use or has another cluster's identity. It takes only the
+// shared lock, because taking the exclusive lock writes to the directory.
 func precheck(path string, dir disk.Dir, cluster string) error {
 	unlock, err := disk.LockShared(path)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	id, _ := storage.LoadIdentity(dir) // without one, the log names the cluster
+	id, _ := storage.LoadIdentity(dir) // without an identity, the log names the cluster
 	if found := cmp.Or(id.Cluster, id.Origin.Cluster); found != "" && found != cluster {
 		return &ClusterError{found}
 	}

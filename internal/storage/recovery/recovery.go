@@ -1,6 +1,7 @@
-// Package recovery turns a backup, or what a surviving node has, into a restored directory: a data
-// directory that belongs to no cluster yet, and with which a new cluster begins. Package storage
-// has the formats and the order of the writes. This package adds paths, locks and subdirectories.
+// Package recovery turns a backup, or the files of a surviving node, into a restored directory: a
+// data directory that belongs to no cluster yet, and with which a new cluster begins. Package
+// storage has the formats and the order of the writes. This package adds paths, locks and
+// subdirectories.
 //
 // A recovery keeps every readable log entry, committed or not. From a damaged directory it keeps
 // the newest valid snapshot and the entries after it, up to the first damage.
@@ -28,8 +29,8 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// CheckTarget returns the error that Restore would return because of what is at path: a
-// *storage.NotEmptyError, or that of a path which is not a directory. It changes nothing.
+// CheckTarget returns the error that Restore would return for the current contents of path: a
+// *storage.NotEmptyError, or an error if path is not a directory. It changes nothing.
 func CheckTarget(path string) error {
 	dir, err := disk.Existing(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +68,7 @@ func Restore(path string, src storage.Source) (origin storage.Origin, err error)
 	return origin, adoptOwner(path)
 }
 
-// missingPaths returns path and the directories above it, as far as they do not exist.
+// missingPaths returns those of path and its parent directories that do not exist, deepest first.
 func missingPaths(path string) (missing []string) {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// SaveAs is Save for a file with any name, which List does not return.
+// SaveAs is like Save, but writes the snapshot to the file name. List does not return that file.
 func SaveAs(dir disk.Dir, name string, meta raft.SnapshotMeta, content io.WriterTo) error {
 	if err := dir.Remove(name + tempSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -20,8 +20,8 @@ func SaveAs(dir disk.Dir, name string, meta raft.SnapshotMeta, content io.Writer
 	return err
 }
 
-// SaveUnnamed writes a snapshot to a file that is removed at once, and returns the open file and
-// its size. Concurrent calls need different numbers.
+// SaveUnnamed writes a snapshot to a temporary file, unlinks it, and returns the open file and its
+// size. number goes into the temporary name, so concurrent calls need different numbers.
 func SaveUnnamed(dir disk.Dir, number uint64, meta raft.SnapshotMeta, content io.WriterTo) (
 	disk.File, int64, error,
 ) {
@@ -38,7 +38,7 @@ func SaveUnnamed(dir disk.Dir, number uint64, meta raft.SnapshotMeta, content io
 	return file, size, nil
 }
 
-// OpenAs is Open for a file that SaveAs wrote.
+// OpenAs is like Open, for a file that SaveAs wrote.
 func OpenAs(dir disk.Dir, name string) (raft.SnapshotMeta, io.ReadCloser, error) {
 	file, err := dir.OpenRead(name)
 	if err != nil {

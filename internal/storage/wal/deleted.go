@@ -8,26 +8,31 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// A log whose directory was deleted writes on into a file that no start will find. When that file
-// is full, the log cannot begin another, and discards its writes, which has the same effect. If it
-// waited instead, its node could not vote, and the cluster could not back up its last copy.
+// If its directory is deleted, the log keeps writing to its open segment, which no restart will
+// find. When that segment is full, the log cannot create another, so it discards further writes:
+// they would be lost at a restart either way. If the log blocked instead, its node could not vote,
+// and the cluster could not back up its last copy of the data.
 
-// discardBytes is the room that such a log reports. It is enough for the entries in flight, and
-// bounds those that a follower holds in memory while it cannot save a snapshot.
+// discardBytes is the free space that a log reports when it begins to discard writes. It is enough
+// for the entries in flight, and it limits the entries that a follower holds in memory while it
+// cannot save a snapshot.
 const discardBytes = 32 << 20
 
-// writeOrDiscard is write, for a log whose prepared files or whose directory may be deleted.
+// writeOrDiscard calls write, and handles files that another process has deleted. It retries once
+// if a prepared file is gone, and discards buf if the directory is gone.
 func (l *Log) writeOrDiscard(buf []byte) error {
 	err := l.write(buf)
 	if errors.Is(err, disk.ErrDeleted) {
-		err = l.write(buf) // without the spare
+		err = l.write(buf) // retry without the deleted spare
 	}
 	if !errors.Is(err, disk.ErrDirDeleted) {
 		return err
 	}
 	newest := &l.segments[len(l.segments)-1]
 	if size, unknown := l.sizeOf(newest.name); size > 0 || unknown != nil {
-		return err // it lies among another node's data, where a start could still find it
+		// Do not discard. The segment may still exist, among another node's data, and a restart could
+		// find it there.
+		return err
 	}
 	newest.limit = newest.end
 	newest.discarded += sectorEnd(int64(len(buf)), sectorBytes)
@@ -39,9 +44,9 @@ func (l *Log) writeOrDiscard(buf []byte) error {
 	return nil
 }
 
-// Outdated returns the names of the segments that lack discarded writes, and MarkName if the mark
-// is missing or is not the newest. It reads the mark through dir, which must not wait for a file
-// descriptor, because Append waits meanwhile.
+// Outdated returns the names of the segments whose writes were partly discarded, and MarkName if
+// the mark on disk is missing or is not the newest. It reads the mark through dir. dir must not
+// wait for a free file descriptor, because Outdated holds the lock that Append needs.
 func (l *Log) Outdated(dir disk.Dir) (names []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

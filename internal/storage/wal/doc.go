@@ -1,11 +1,15 @@
 // Package wal is the log on disk: Figure 2's persistent state. It is in files of a fixed size, the
 // segments, which are filled with zeros before their first use, and recycled (recycle.go).
 //
-// An Append writes one group of records, with one write and one Datasync. A group has the
-// generation of its segment, its own number, the checksum of the group before it, and the number of
-// the last group that was durable when it was written. This tells an interrupted write from damage:
-// a group that fails its checks is a torn tail if no other group says that it was durable. Then it
-// is ignored. Otherwise it is damage.
+// An Append writes its records as one write group ("group" in this package), with one write and one
+// Datasync. A group has the generation of its segment, its own number, the checksum of the group
+// before it, and the number of the last group that was durable when it was written. This tells an
+// interrupted write from damage: a group that fails its checks is a torn tail if no other group
+// records that it was durable. Then it is ignored. Otherwise it is damage.
+//
+// The mark is a small file that names a group which the log must contain (mark.go). The prepared
+// files are made in advance to become segments. The spare is the prepared file that the log
+// normally uses next (spare.go).
 //
 // A process never writes into a segment of an earlier process. So a torn tail need not be erased:
 // the next segment names the group that it follows, and readers ignore what comes after that.

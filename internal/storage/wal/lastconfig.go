@@ -11,7 +11,7 @@ import (
 
 // LastConfig returns the configuration entry that was written last, or the zero Entry. Like Salvage
 // it skips damage and changes nothing, but it keeps no other entry in memory. It reads the segments
-// from the newest, and stops after the one that reaches back to the index since.
+// newest first, and ignores older segments that hold only entries up to the index since.
 func LastConfig(dir disk.Dir, since raft.Index) (last raft.Entry, err error) {
 	names, err := dir.List() // ascending, and so by generation
 	if err != nil {
@@ -25,7 +25,7 @@ func LastConfig(dir disk.Dir, since raft.Index) (last raft.Entry, err error) {
 				done = r.start.last <= since
 			case r.kind == recordEntry && r.entry.Kind == raft.EntryConfig:
 				last = r.entry
-				last.Data = bytes.Clone(last.Data) // it must not keep the whole segment
+				last.Data = bytes.Clone(last.Data) // copy, so that the segment's buffer can be freed
 				done = true
 			}
 		})

@@ -9,10 +9,11 @@ import (
 )
 
 // Filling a spare with zeros writes as many bytes as the log itself. The file of a released segment
-// needs no zeros: its blocks are allocated, and its old groups are invalid under the generation and
-// salt of a new name. But Prepare replaces the spare right after a roll, so a segment is nearly
-// always released while a spare exists. The log therefore keeps one released segment as the next
-// spare. It waits under the name spareTemp, which no release reads and every release may delete.
+// needs no zeros: its blocks are allocated, and its old write groups are invalid under the
+// generation and salt of a new name. But Prepare makes a new spare as soon as the log has used the
+// last one, so a segment is nearly always released while a spare exists. The log therefore keeps
+// one released segment as the "next spare". That file has the name spareTemp, which no version of
+// drystone reads and every version may delete.
 
 // recycleFreeSegments is how many segments must fit in the free space, beyond KeepFreeBytes, for
 // the log to keep a next spare.
@@ -20,7 +21,7 @@ const recycleFreeSegments = 4
 
 // recycle takes the oldest segment out of the log. Its file becomes the spare or the next spare, or
 // is removed. After a crash before the directory is synced, only the newest of the released
-// segments can be back.
+// segments can reappear.
 func (l *Log) recycle(s *segment) error {
 	name, ready := spareName, &l.spare
 	if l.spare > 0 {
@@ -36,7 +37,7 @@ func (l *Log) recycle(s *segment) error {
 	}
 	err := l.dir.Rename(s.name, name)
 	if disk.IsFull(disk.Full(err)) {
-		return l.dir.Remove(s.name) // a full disk has better uses for it
+		return l.dir.Remove(s.name) // the disk is full, so free the space instead
 	}
 	if err == nil {
 		*ready = s.size
@@ -50,8 +51,8 @@ func (l *Log) hasSpaceToRecycle() bool {
 		free-l.options.KeepFreeBytes >= recycleFreeSegments*l.options.SegmentBytes
 }
 
-// useNextSpare makes the next spare the spare, if that is missing. If the disk is short of space,
-// it removes the next spare instead.
+// useNextSpare renames the next spare to the spare, if there is no spare. If the disk is short of
+// space, it removes the next spare instead.
 func (l *Log) useNextSpare() error {
 	switch {
 	case l.nextSpare == 0:

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Salvaged is what is still readable of a damaged log.
+// Salvaged holds the parts of a damaged log that are still readable.
 type Salvaged struct {
 	Cluster [16]byte // from the first valid start record; zero: there is none
 	Node    uint64
@@ -18,8 +18,9 @@ type Salvaged struct {
 	intact bool   // no group was lost since the last entry
 }
 
-// Salvage reads every valid group of every segment, also those behind damage, and changes nothing.
-// A lost group ends a run of entries, unless the entries after it show that it held none.
+// Salvage reads every valid write group of every segment, including those after damage, and changes
+// nothing. A lost group ends a run of entries, unless the entries after it show that it held no
+// entry.
 func Salvage(dir disk.Dir) (*Salvaged, error) {
 	names, err := dir.List() // ascending, and so by generation
 	if err != nil {
@@ -71,7 +72,7 @@ func readSectors(dir disk.Dir, name string) ([]byte, error) {
 func (s *Salvaged) onGroup(g group) {
 	s.intact = s.intact && g.number <= s.last+1
 	s.last = g.number
-	payload := bytes.Clone(g.payload) // entries refer to it, and must not keep the whole segment
+	payload := bytes.Clone(g.payload) // copy, so that the entries do not pin the segment's buffer
 	for len(payload) > 0 {
 		rec, n, err := decodeRecord(payload)
 		if err != nil {
@@ -95,8 +96,10 @@ func (s *Salvaged) onEntry(e raft.Entry) {
 		run := s.Runs[n-1]
 		first := run[0].Index
 		if e.Index > first && e.Index-first <= raft.Index(len(run)) {
-			// A lost group may have replaced the entry before. It did not if that is of the same leader,
-			// and it would hold the no-op with which a later leader begins.
+			// e continues the run only if no lost write group has overwritten the entry before e. That holds
+			// if both entries have the same term, or if no group was lost. It also holds if e is the no-op
+			// of a later term: a leader that had overwritten the entry would have put its no-op in the lost
+			// group.
 			before := run[e.Index-first-1].Term
 			if before == e.Term || before < e.Term && (intact || e.Kind == raft.EntryNoop) {
 				s.Runs[n-1] = append(run[:e.Index-first], e)

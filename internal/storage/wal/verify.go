@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Verify reads the mark and the durable groups of an open log from the disk, and returns a
+// Verify reads the mark and the durable write groups of an open log from the disk, and returns a
 // *DamageError for the first that is wrong. It can run during Append and Release. It reads the
 // segments through dir, which is the log's directory and may pace the reads.
 func (l *Log) Verify(dir disk.Dir) error {
@@ -37,8 +37,8 @@ func (l *Log) has(name string) bool {
 	return slices.ContainsFunc(l.segments, func(s segment) bool { return s.name == name })
 }
 
-// verifyFiles checks what a concurrent write could change: the mark, and the length of the newest
-// segment. It returns the segments as they are now.
+// verifyFiles checks the mark and the length of the newest segment. It holds the lock, because a
+// concurrent write could change both. It returns a copy of the current list of segments.
 func (l *Log) verifyFiles() ([]segment, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,7 +62,7 @@ func (l *Log) verifyFiles() ([]segment, error) {
 	return slices.Clone(l.segments), err
 }
 
-// verify checks the groups up to s.end, without holding one in memory.
+// verify checks the write groups up to s.end. It streams them, and holds no whole group in memory.
 func (s segment) verify(dir disk.Dir) error {
 	first := segmentFile{name: s.name, gen: s.gen, salt: s.salt, sector: oldSectorBytes}
 	if err := first.readFirst(dir); err != nil {
@@ -84,14 +84,15 @@ func (s segment) verify(dir disk.Dir) error {
 			return &DamageError{File: s.name, Offset: off, Detail: "a durable write group is invalid"}
 		}
 		before, off = g, min(sectorEnd(g.end(), first.sector), s.end)
-		// An error shows again in the next group, and the padding of the last one is not needed.
+		// Skip the padding, and ignore an error: reading the next group returns it again, and the padding
+		// of the last group is not needed.
 		_, _ = r.Discard(int(off - g.end()))
 	}
 	return nil
 }
 
-// skimGroup reads the group at off, and reports whether its checksums are right. The group has no
-// payload.
+// skimGroup reads the write group at off, and reports whether its checksums are right. It does not
+// keep the payload in the result.
 func (s segment) skimGroup(r *bufio.Reader, off int64) (g group, ok bool, err error) {
 	b, err := r.Peek(headerBytes)
 	g.offset = off
@@ -110,9 +111,10 @@ func (s segment) skimGroup(r *bufio.Reader, off int64) (g group, ok bool, err er
 	return g, sum.Sum32() == g.payloadCRC, nil
 }
 
-// Seal rewrites the mark, and begins a new segment with the term and the vote. It returns the last
-// entry in the older segments: once a snapshot includes it, Release removes them all, and recycles
-// none, because the disk may be bad where they are. Errors are those of Append.
+// Seal rewrites the mark, and begins a new segment that starts with the current term and vote. It
+// returns the index of the last entry in the older segments. Once a snapshot includes that entry,
+// Release removes all those segments. It does not recycle them, because their disk blocks may be
+// bad. Errors are those of Append.
 func (l *Log) Seal() (raft.Index, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,7 +136,8 @@ func (l *Log) Seal() (raft.Index, error) {
 	return l.tail.last, nil
 }
 
-// unlessMissing drops the error for a file that is gone. The log can release such a segment.
+// unlessMissing returns err, or nil if err means that the file does not exist. So the log can
+// release a segment whose file is already gone.
 func unlessMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
