@@ -128,7 +128,8 @@ func (d *decoder) number() uint64 { return binary.LittleEndian.Uint64(d.fixed(8)
 func (d *decoder) length() uint64 { return uint64(binary.LittleEndian.Uint32(d.fixed(4))) }
 func (d *decoder) bytes() []byte  { return d.take(d.length()) }
 
-// fixed is take for a field of up to 8 bytes, which is zero if the message ends before it.
+// fixed returns the next n bytes, for a field of at most 8 bytes. If the message ends before them,
+// it returns zeros.
 func (d *decoder) fixed(n uint64) []byte {
 	if b := d.take(n); b != nil {
 		return b
