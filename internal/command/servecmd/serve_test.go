@@ -17,11 +17,11 @@ func TestSecondSignal(t *testing.T) {
 		signals <- os.Interrupt
 		close(stopped)
 	}()
-	if sig := another(signals, time.Now().Add(time.Hour), stopped); sig != nil {
+	if sig := awaitSecondSignal(signals, time.Now().Add(time.Hour), stopped); sig != nil {
 		t.Errorf("an echo (%s) ended the node", sig)
 	}
 	go func() { signals <- os.Interrupt }()
-	if sig := another(signals, time.Now().Add(-time.Hour), nil); sig != os.Interrupt {
+	if sig := awaitSecondSignal(signals, time.Now().Add(-time.Hour), nil); sig != os.Interrupt {
 		t.Errorf("got %v", sig)
 	}
 }

@@ -24,7 +24,7 @@ func (s *running) awaitStop(signals <-chan os.Signal, signalledAt time.Time) os.
 		defer close(decided)
 		s.Node().AwaitStop(ctx)
 	}()
-	second := another(signals, signalledAt, decided)
+	second := awaitSecondSignal(signals, signalledAt, decided)
 	if s.stopWait > 0 && ctx.Err() != nil {
 		s.log.Warn("--stop-wait is over, although no majority is known to be available without this "+
 			"node: writes may wait until another voter is back", "waited", s.stopWait)
@@ -57,7 +57,7 @@ func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...a
 			s.log.Warn(err.Error(), "bound", cli.StopTimeout)
 		}
 	}()
-	if sig := another(signals, signalledAt, earlier(stopped, limit)); sig != nil {
+	if sig := awaitSecondSignal(signals, signalledAt, doneOrTimeout(stopped, limit)); sig != nil {
 		return stoppedImmediately(sig)
 	}
 	if err := s.Err(); err != nil { // the node had failed when the signal arrived
@@ -67,9 +67,9 @@ func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...a
 	return nil
 }
 
-// earlier returns a channel that is closed when done is closed or limit has passed, whichever comes
-// first.
-func earlier(done <-chan struct{}, limit time.Duration) chan struct{} {
+// doneOrTimeout returns a channel that is closed when done is closed or limit has passed, whichever
+// comes first.
+func doneOrTimeout(done <-chan struct{}, limit time.Duration) chan struct{} {
 	either := make(chan struct{})
 	go func() {
 		defer close(either)
@@ -81,10 +81,12 @@ func earlier(done <-chan struct{}, limit time.Duration) chan struct{} {
 	return either
 }
 
-// another waits for a second signal and returns it, or returns nil once stopped is closed. first is
-// the time of the first signal. A signal within cli.SignalDebounce of that time is ignored as a
-// duplicate.
-func another(signals <-chan os.Signal, first time.Time, stopped <-chan struct{}) os.Signal {
+// awaitSecondSignal waits for a second signal and returns it, or returns nil once stopped is
+// closed. first is the time of the first signal. A signal within cli.SignalDebounce of that time is
+// ignored as a duplicate.
+func awaitSecondSignal(
+	signals <-chan os.Signal, first time.Time, stopped <-chan struct{},
+) os.Signal {
 	for {
 		select {
 		case <-stopped:
