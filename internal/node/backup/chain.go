@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// maxLogBytes is the size from which a log file is closed. It bounds what a start has to read, and
-// what an incremental copy of the subfolder transfers again.
+// maxLogBytes is the size at which a log file is closed. It bounds how much a starting node has to
+// read, and how much an incremental copy of the subfolder transfers again.
 const maxLogBytes = 64 << 20
 
 // chain is the newest full backup of a subfolder and the log files after it, open for appending.
@@ -22,10 +22,12 @@ type chain struct {
 	origin Origin
 
 	state    chainState
-	last     uint64       // the highest index in the subfolder
-	lastFull time.Time    // when the newest full backup was created
-	files    []string     // the paths of the full backup and the committed log files after it
-	tail     *fingerprint // of entry last as openChain found it; nil if no log file has it
+	last     uint64    // the highest index in the subfolder
+	lastFull time.Time // when the newest full backup was created
+	files    []string  // the paths of the full backup and the committed log files after it
+	// tail identifies the entry at index last, as openChain found it. It is nil if no log file has
+	// that entry.
+	tail *fingerprint
 
 	log *logFile // nil until the next entry
 }
@@ -93,8 +95,9 @@ func openChain(dir string, origin Origin) (*chain, error) {
 	return c, nil
 }
 
-// trimLog finds the last entry of the newest log file, and cuts off what a crash or a failed write
-// has left after it. It deletes a file without entries, and keeps a copy of a damaged one.
+// trimLog finds the last entry of the newest log file, and truncates the bytes that a crash or a
+// failed write has left after it. It deletes a file without entries, and keeps a copy of a damaged
+// file.
 func (c *chain) trimLog(path string) error {
 	err := readFile(path, nil, func(d *decoder) error {
 		return d.readEntries(func(e *Entry) bool {

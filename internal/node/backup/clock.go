@@ -5,9 +5,9 @@ import "time"
 // TimeFormat is RFC 3339 with the precision of Entry.Time.
 const TimeFormat = "2006-01-02T15:04:05.000000Z07:00"
 
-// WallTime converts a log time to wall-clock time, given the wall-clock time of log time 0. Both
-// are in milliseconds. If the log has no wall clock yet, as before a cluster's first command, it
-// returns fallback.
+// WallTime converts logTime to wall-clock time. calendar is the wall-clock time of log time 0. Both
+// are in milliseconds. If the log has no wall clock yet, as before a cluster's first command,
+// WallTime returns fallback.
 func WallTime(calendar, logTime uint64, fallback time.Time) time.Time {
 	if calendar == 0 {
 		return fallback.UTC().Truncate(time.Millisecond)
@@ -15,9 +15,9 @@ func WallTime(calendar, logTime uint64, fallback time.Time) time.Time {
 	return time.UnixMilli(int64(calendar + logTime)).UTC()
 }
 
-// entryClock gives consecutive entries distinct times. The log has only milliseconds, so the
-// microseconds count the entries within one. An entry's time then selects the same entry as its
-// index does.
+// entryClock gives consecutive entries distinct times. Log time has only milliseconds, so
+// entryClock uses the microseconds to number the entries within one millisecond. An entry's time
+// then identifies it as its index does.
 type entryClock struct{ last time.Time }
 
 // next returns the time of the next entry, which the log dates at the millisecond ms.

@@ -8,13 +8,13 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
-// A node that is cut off, was removed, or lags in applying has a subfolder with all that it has
-// applied, and still lacks the cluster's writes. So only a leader can confirm that a subfolder is
-// up to date.
+// If a node is cut off, was removed, or lags in applying, its subfolder can hold every entry that
+// it has applied, and still lack the cluster's latest writes. So only a leader can confirm that a
+// subfolder is up to date.
 
 const (
-	confirmTimeout = 2 * time.Second  // of one attempt
-	behindTimeout  = 10 * time.Second // of failed attempts, after which there is a warning
+	confirmTimeout = 2 * time.Second  // limits one ReadIndex request
+	behindTimeout  = 10 * time.Second // how long attempts may fail before a warning
 )
 
 // checkpoint means that index covers every write that was acknowledged before the time at.
@@ -23,7 +23,8 @@ type checkpoint struct {
 	index uint64
 }
 
-// confirm renews the checkpoint, and raises a warning while the node does not reach one.
+// confirm renews the checkpoint with a ReadIndex request at each flushInterval, until ctx ends. It
+// raises a warning if, for behindTimeout, the node gets no checkpoint or has not applied its index.
 func (c *Continuous) confirm(ctx context.Context) {
 	var failingSince time.Time
 	for ; ctx.Err() == nil; sleep(ctx, flushInterval) {
@@ -39,7 +40,8 @@ func (c *Continuous) confirm(ctx context.Context) {
 			failingSince = time.Time{}
 			c.config.Warnings.Clear(warning.BackupBehind, "")
 		case failingSince.IsZero():
-			failingSince = time.Now() // not began: the whole process may have been suspended
+			// Use the current time rather than began, because the whole process may have been suspended.
+			failingSince = time.Now()
 		case time.Since(failingSince) >= behindTimeout && ctx.Err() == nil:
 			c.config.Warnings.Set(warning.BackupBehind, "", fmt.Sprintf("the continuous backup to %s "+
 				"may lack the cluster's latest writes: since %s, this node reaches no leader or lags "+

@@ -40,7 +40,7 @@ type Config struct {
 
 const (
 	flushInterval = 500 * time.Millisecond // how often queued entries are written
-	stallTimeout  = 5 * time.Second        // without progress, after which there is a warning
+	stallTimeout  = 5 * time.Second        // how long a stall lasts before a warning
 	closeTimeout  = 500 * time.Millisecond // how long Close waits for the last entries
 
 	// After a failure, the backoff is backoffFactor times as long as the attempt took, within bounds.
@@ -59,10 +59,12 @@ type Continuous struct {
 	done    chan struct{}
 
 	lastSuccess atomic.Pointer[time.Time]
-	progress    atomic.Pointer[time.Time] // of the appending goroutine; nil before it begins
-	job         atomic.Pointer[fullJob]   // nil while no full backup is written
-	checkpoint  atomic.Pointer[checkpoint]
-	written     atomic.Uint64 // the last index of the chain, when that was last intact
+	// progress is when the appending goroutine last made progress. It is nil before that goroutine
+	// begins.
+	progress   atomic.Pointer[time.Time]
+	job        atomic.Pointer[fullJob] // nil while no full backup is written
+	checkpoint atomic.Pointer[checkpoint]
+	written    atomic.Uint64 // the last index of the chain, when that was last intact
 	// unusableFull is the path of the newest full backup if the scrubber has found that it, and the
 	// log files after it, do not restore the latest state.
 	unusableFull atomic.Pointer[string]
@@ -139,7 +141,8 @@ func (c *Continuous) Close() {
 }
 
 func (c *Continuous) run(ctx context.Context) {
-	// Nodes that share a folder all look at it before their new cluster forms, and one creates it.
+	// Locate the folder before waiting for the queue. Nodes that share a folder then all examine it
+	// before their new cluster forms, and so before one of them creates it.
 	q, first := c.config.Queue, locate(c.config.Folder)
 	select {
 	case <-q.started:
@@ -163,7 +166,7 @@ func (c *Continuous) run(ctx context.Context) {
 		}
 		if dropped, _ := q.bounds(); c.chain == nil || c.chain.state == chainBroken ||
 			dropped > c.chain.last {
-			backlog = nil // it cannot be written now
+			backlog = nil // the backlog cannot be written now
 		}
 		select {
 		case <-tick.C:
@@ -257,8 +260,9 @@ func (c *Continuous) update(ctx context.Context, applied uint64) (err error) {
 var errOtherHistory = errors.New("it holds writes that this cluster does not have, as happens " +
 	"when data directories are replaced by older copies; move the subfolder away")
 
-// checkHistory checks that the node's log continues the subfolder's. A node that has restarted or
-// was replaced is behind its subfolder for a while, which is no error.
+// checkHistory returns errOtherHistory if the node's log does not continue the log in the
+// subfolder. A node that has restarted or was replaced is behind its subfolder for a while, which
+// is not an error.
 func (c *Continuous) checkHistory(applied uint64) error {
 	last := c.chain.last
 	if applied < last {
@@ -359,7 +363,7 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
-// collectFull takes the result of the full backup, if it has ended.
+// collectFull processes the result of the background full backup, if that has ended.
 func (c *Continuous) collectFull() error {
 	job := c.job.Load()
 	if job == nil {

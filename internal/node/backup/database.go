@@ -6,7 +6,8 @@ import (
 )
 
 // NeedsDatabase reports whether the snapshot of src lacks the state, and only refers to the
-// database of a program that uses drystone.OpenDiskLog. src must be of a data directory.
+// database of a program that uses drystone.OpenDiskLog. src must have been read from a data
+// directory.
 func NeedsDatabase(src *storage.Source) bool {
 	if src.Content == nil {
 		return false

@@ -16,9 +16,10 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A file is the magic and a sequence of records. A record has a prefix of 16 bytes: its kind, the
-// length and checksum of its payload, and a checksum of those three. The last checksum is seeded
-// with that of the preceding record, so a record that is missing or out of place is detected.
+// A file is the magic string and a sequence of records. A record has a prefix of 16 bytes: its
+// kind, the length and checksum of its payload, and a checksum of those three. That prefix checksum
+// is seeded with the prefix checksum of the preceding record, so a record that is missing or out of
+// place is detected.
 //
 // The magic is the text `drystone backup` and a newline. Every later release must be able to
 // restore the samples in test/e2e/operations/testdata/backup-1. The notation is that of package
@@ -121,10 +122,10 @@ func (e *Entry) position() Position {
 // DamageError means that a backup is damaged or incomplete.
 type DamageError struct {
 	File   string
-	Offset int64 // of the first record that cannot be read
+	Offset int64 // the start of the first record that cannot be read
 	Detail string
 	Cut    bool // the file ends too early, and is intact before Offset
-	Failed bool // and Detail is the node's own error
+	Failed bool // the node failed to write its state; Detail has its error, and Cut is set too
 }
 
 func (e *DamageError) Error() string {
@@ -261,7 +262,8 @@ func newDecoder(from io.Reader, file string) (*decoder, error) {
 	return d, nil
 }
 
-// guessContent names what users most often have in place of a backup, by its first bytes.
+// guessContent recognizes the kinds of file that users most often pass in place of a backup, by
+// their first bytes. It returns a hint to append to the error message, or "".
 func guessContent(start []byte) string {
 	for _, guess := range [][2]string{
 		{"\x1f\x8b", "is compressed with gzip: decompress it first"},

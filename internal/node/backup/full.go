@@ -11,8 +11,8 @@ import (
 // Full is a frozen state that can be written as a full backup.
 type Full struct {
 	Header // WriteTo fills in its version and kind
-	// State is what statemachine.State.Snapshot returned. It is nil at index 0, where the state is
-	// the application's initial one.
+	// State is the result of statemachine.State.Snapshot. It is nil at index 0, where the state is the
+	// application's initial state.
 	State io.WriterTo
 	// Applied returns the node's applied index, from which WriteTo detects that the node is busy. If
 	// it is nil, WriteTo never pauses.
@@ -101,8 +101,8 @@ func (w *stateWriter) pause() {
 	}
 }
 
-// Verify reads a full backup to its end, and returns its header. name is for the errors, which are
-// a *DamageError, ErrNewerFormat, ErrLogFile or an error of from.
+// Verify reads a full backup to its end, and returns its header. name identifies the file in error
+// messages. An error is a *DamageError, ErrNewerFormat, ErrLogFile, or the reader's own error.
 func Verify(from io.Reader, name string) (Header, error) {
 	d, err := newDecoder(from, name)
 	if err != nil {

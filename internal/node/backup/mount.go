@@ -13,26 +13,26 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
-// If the backup disk is not mounted, the folder's path leads to the disk below the mount point,
-// which is often that of the data. A backup there is better than none, so the node continues, with
-// a warning. It has to remember what it has found, or its next start would take the folder that it
-// has created for the real one.
+// If the backup disk is not mounted, the folder's path leads to the disk that holds the mount
+// point, which is often the disk of the data directory. A backup there is better than none, so the
+// node continues, with a warning. It stores the folder's location in a file. Otherwise, at its next
+// start, it would mistake the folder that it has created for the real one.
 
 // mountFile is the name of the file in the data directory that holds a mountRecord.
 const mountFile = "backup-folder"
 
-// mountRecord is where a node has first found its backup folder. Its JSON is a stored format.
+// mountRecord records where a node first found its backup folder. Its JSON is a stored format.
 type mountRecord struct {
 	Folder     string `json:"folder"`
-	MountPoint string `json:"mount_point"` // of the file system that holds Folder
+	MountPoint string `json:"mount_point"` // where Folder's file system is mounted
 	// Missing is the topmost directory that did not exist, if more than Folder itself was missing.
 	Missing string `json:"missing,omitempty"`
 }
 
-// place is what a path leads to.
+// place describes where a path leads: to which file system, and how much of the path is missing.
 type place struct {
 	mountPoint string
-	missing    string // the topmost directory of the path that does not exist; "" if it does
+	missing    string // the topmost directory of the path that does not exist; "" if all exist
 }
 
 // locate returns the place of an absolute path, or the zero value if it cannot be examined.
@@ -57,8 +57,9 @@ func isSameDevice(a, b string) bool {
 	return syscall.Stat(a, &x) == nil && syscall.Stat(b, &y) == nil && x.Dev == y.Dev
 }
 
-// checkMount compares the folder's place with the record, and updates the warning. Directories that
-// are missing count only at the start: later, somebody is at work on them.
+// checkMount compares now, the folder's current place, with the stored mountRecord, and updates the
+// warning. Missing directories count only at the start (isStart). If they vanish later, a person is
+// working on them.
 func (c *Continuous) checkMount(now place, isStart bool) {
 	if now.mountPoint == "" {
 		return // writing fails too, and reports the cause
@@ -68,7 +69,8 @@ func (c *Continuous) checkMount(now place, isStart bool) {
 	if text, err := os.ReadFile(path); err == nil && record.Folder == "" {
 		_ = json.Unmarshal(text, &record) // a damaged record is replaced
 	}
-	// The record stays if the folder is where it was, or has fallen to a file system further up.
+	// Keep the record if the folder is on the same file system as before, or on one that is mounted
+	// further up the path, as after an unmount.
 	isKnown := record.Folder == folder &&
 		strings.HasPrefix(record.MountPoint+"/", strings.TrimSuffix(now.mountPoint, "/")+"/")
 	if !isKnown {
@@ -83,7 +85,7 @@ func (c *Continuous) checkMount(now place, isStart bool) {
 		}
 	}
 	if !isKnown || c.unsavedMount.Folder != "" {
-		text, _ := json.Marshal(record) // strings cannot fail
+		text, _ := json.Marshal(record) // encoding strings cannot fail
 		if c.unsavedMount = (mountRecord{}); os.WriteFile(path, append(text, '\n'), 0o600) != nil {
 			c.unsavedMount = record // the data directory may be full
 		}

@@ -17,9 +17,10 @@ const syncBytes = 1 << 20
 // tempName matches the names that a NewFile has before Commit.
 var tempName = regexp.MustCompile(`^\.drystone-[A-Z2-7]{26}\.tmp$`)
 
-// NewFile is a file with mode 0600 that appears only when it is committed. Until then it has no
-// name where the file system allows that, so a crash leaves nothing behind, and a copy of the
-// directory does not meet a file that vanishes. Elsewhere it has a temporary name.
+// NewFile is a file with mode 0600 that appears only when it is committed. If the file system
+// allows it, the file has no name until then. So a crash leaves nothing behind, and a program that
+// copies the directory sees no file that later vanishes. On other file systems it has a temporary
+// name.
 type NewFile struct {
 	file     *os.File
 	path     string

@@ -58,11 +58,11 @@ func signal(c chan struct{}) {
 	}
 }
 
-// replayEnd returns the first index at which a full backup is worth making. One from the middle of
-// the replay would be out of date at once.
+// replayEnd returns the index at which the node has replayed its log after a start, and at least 1.
+// A full backup is not worth making earlier, because it would be out of date at once.
 func (q *Queue) replayEnd() uint64 { return max(1, q.start.Committed) }
 
-// Start must be called once, before Add and Skip.
+// Start stores s, and lets Continuous begin to write. It must be called once, before Add and Skip.
 func (q *Queue) Start(s Start) {
 	if q != nil {
 		q.start, q.last = s, s.Applied
@@ -70,8 +70,8 @@ func (q *Queue) Start(s Start) {
 	}
 }
 
-// Add appends the entries that were just applied. done has the results of the last of them; a
-// snapshot already covered the others.
+// Add appends the entries that were just applied. done has the results of the last len(done)
+// entries. The earlier entries are left out, because a snapshot already covered them.
 func (q *Queue) Add(entries []raft.Entry, done []statemachine.EntryDone) {
 	if q == nil {
 		return
@@ -122,7 +122,8 @@ func (q *Queue) bounds() (dropped, last uint64) {
 	return q.last - uint64(len(q.entries)), q.last
 }
 
-// peek returns about wakeBytes of entries from first up to last, or none if first is not queued.
+// peek returns the queued entries from index first up to index last, without removing them, and
+// stops after about wakeBytes. It returns nil if the entry at first is not queued.
 func (q *Queue) peek(first, last uint64) []Entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -19,12 +19,14 @@ import (
 )
 
 // One damaged file makes restore refuse a whole subfolder, so a node reads its files back: after a
-// start, when one is new or has changed, and periodically. If the newest full backup and the log
+// start, when a file is new or has changed, and periodically. If the newest full backup and the log
 // files after it do not restore the latest state, the node writes a new full backup. Only then does
-// it set damaged files aside. In the other order, a restore in between would succeed with old data.
+// it set damaged files aside. If it set them aside first, a restore in between would succeed with
+// old data.
 
 const (
-	scrubInterval = 2 * time.Second // between looks at the files' sizes and modification times
+	// scrubInterval is the time between two checks of the files' sizes and modification times.
+	scrubInterval = 2 * time.Second
 	// Unchanged files are read again at an average of scrubAverageRate, and at least once a day.
 	scrubAverageRate = 64 << 10 // bytes per second
 	maxScrubPeriod   = 24 * time.Hour
@@ -42,9 +44,10 @@ type scrubbed struct {
 // scrubber verifies the files of a subfolder. One goroutine owns it.
 type scrubber struct {
 	*Continuous
-	files     map[string]scrubbed // by path
-	newestLog string              // its path; that file may grow, and end within a record
-	period    time.Duration       // after which an unchanged file is read again
+	files map[string]scrubbed // by path
+	// newestLog is the path of the newest log file, which may grow, and may end within a record.
+	newestLog string
+	period    time.Duration // how often an unchanged file is read again
 }
 
 func (c *Continuous) scrub(ctx context.Context) {
@@ -58,7 +61,8 @@ func (c *Continuous) scrub(ctx context.Context) {
 	}
 }
 
-// checkFiles verifies the files, which must reach the index written, and updates the warning.
+// checkFiles verifies the files in l, and updates the warning. The files must hold all entries up
+// to the index written.
 func (s *scrubber) checkFiles(ctx context.Context, l listing, written uint64) {
 	all, current := slices.Concat(l.fulls, l.logs), l.current()
 	s.plan(l, all)
@@ -149,8 +153,9 @@ func (s *scrubber) checkChain(ctx context.Context, files []listedFile, written u
 	return nil
 }
 
-// verify returns the last index in a file, which it reads unless it has done so recently. For a log
-// file that has grown since, it returns the highest index there is.
+// verify returns the last index in a file. It reads the file, unless it has a recent result and the
+// file is unchanged. If the newest log file has grown since a recent read that found it intact,
+// verify does not read it, and returns math.MaxUint64.
 func (s *scrubber) verify(ctx context.Context, f listedFile) (last uint64, err error) {
 	info, err := os.Stat(f.path)
 	if err != nil {
@@ -183,7 +188,7 @@ func (s *scrubber) read(ctx context.Context, f listedFile) (last uint64, err err
 		return 0, err
 	}
 	defer file.Close()
-	disk.Uncache(file) // to read what the disk has
+	disk.Uncache(file) // to read from the disk, and not from the page cache
 	defer disk.Uncache(file)
 	d, err := newDecoder(&pacedReader{ctx: ctx, from: file}, f.path)
 	if err != nil {
@@ -200,7 +205,7 @@ func (s *scrubber) read(ctx context.Context, f listedFile) (last uint64, err err
 	return last, err
 }
 
-// pacedReader reads at most scrubRate, until its context ends.
+// pacedReader limits reads to scrubRate bytes per second, and fails them once its context ends.
 type pacedReader struct {
 	ctx    context.Context
 	from   io.Reader

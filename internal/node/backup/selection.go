@@ -16,12 +16,13 @@ type Before struct {
 	Time  time.Time // stands for the first entry with this time or a later one
 }
 
-// ErrOutOfRange means that a source does not have the state just before the requested entry: that
-// is older than its first range, or in a gap between two.
+// ErrOutOfRange means that a source does not have the state just before the requested entry. That
+// state is older than the source's first range, or lies in a gap between two ranges.
 var ErrOutOfRange = errors.New("the source does not have that moment")
 
-// ErrFuture means that a source ends before the requested time, and that this time has not come
-// yet. No mistake can have happened then, so the time is wrong, and the mistake would be restored.
+// ErrFuture means that a source ends before the requested time, and that this time is in the
+// future. A user gives the time of a mistake that the restore should undo. So a future time must be
+// wrong, and the restore would include the mistake.
 var ErrFuture = errors.New("that time is in the future")
 
 // Selection is the part of a source that restores one moment.
@@ -31,8 +32,9 @@ type Selection struct {
 	LeftOut uint64   // how many entries of the source it lacks, in whole or in part
 }
 
-// Select returns the newest snapshot before the given entry, and the entries up to that entry. The
-// errors are ErrOutOfRange, ErrFuture and those of reading.
+// Select returns the newest snapshot that precedes the first entry to leave out, and the entries
+// between the two. The argument before identifies that entry. Select fails with ErrOutOfRange,
+// ErrFuture or a read error.
 func (s *Source) Select(before Before) (*Selection, error) {
 	r, index, err := s.locate(before)
 	if err != nil {

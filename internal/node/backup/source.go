@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// SourceKind is what a Source was read from.
+// SourceKind identifies the kind of file or directory from which a Source was read.
 type SourceKind string
 
 // The kinds of sources.
@@ -27,8 +27,8 @@ const (
 type Source struct {
 	Kind SourceKind
 	Origin
-	// Ranges are the periods of which any moment can be restored, oldest first. There is at least
-	// one, and a gap between any two.
+	// Ranges are the periods within which any moment can be restored, oldest first. There is at least
+	// one range, and a gap separates any two.
 	Ranges []Range
 	// Torn is not nil if the newest log file ends within a record. That is normal in a copy that was
 	// made while the node was writing.
@@ -53,11 +53,13 @@ type snapshot struct {
 	open    func() (io.ReadCloser, error) // returns the state; not used at index 0
 }
 
-// run is consecutive entries: a log file, or the log of a data directory.
+// run is a sequence of consecutive entries: a log file, or the log of a data directory.
 type run struct {
-	first  uint64
-	last   Position
-	latest time.Time // of all its entries, since a wall clock can be set back
+	first uint64
+	last  Position
+	// latest is the latest time of any entry. It may not be last.Time, because a wall clock can be set
+	// back.
+	latest time.Time
 	read   func(visit func(*Entry) bool) error
 }
 
@@ -93,9 +95,9 @@ func IsSubfolder(dir string) bool {
 		(len(l.fulls)+len(l.logs) > 0 || subfolderName.MatchString(filepath.Base(dir)))
 }
 
-// Open verifies a full backup, a subfolder or a stopped node's data directory, and changes nothing.
-// The errors are a *DamageError, ErrNewerFormat, ErrNoFull, those of recovery.Open and those of the
-// file system. The caller must call Close.
+// Open verifies a full backup, a subfolder or a stopped node's data directory, and returns it as a
+// Source. It changes nothing. It fails with a *DamageError, ErrNewerFormat, ErrNoFull, an error of
+// recovery.Open or an error of the file system. The caller must call Close.
 func Open(path string, progress Progress) (*Source, error) {
 	info, err := os.Stat(path)
 	switch {
@@ -159,7 +161,7 @@ func (s *Source) Last() Position { return s.Ranges[len(s.Ranges)-1].Last }
 // FullBackups returns how many snapshots the range has.
 func (r *Range) FullBackups() int { return len(r.snapshots) }
 
-// readFile opens a backup file, and calls read after its header.
+// readFile opens a backup file, decodes its header, and calls read to decode the rest.
 func readFile(path string, progress Progress, read func(*decoder) error) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -241,7 +243,8 @@ func openSubfolder(dir string, progress Progress) (*Source, error) {
 	return s, s.checkEnd(logs)
 }
 
-// checkHeader checks that a file is what its name says, and belongs with the others.
+// checkHeader checks that a file's header matches its name, and that the file is from the same
+// cluster as the files before it.
 func (s *Source) checkHeader(f listedFile, h Header) error {
 	if s.Cluster == "" {
 		s.Origin = h.Origin
@@ -296,8 +299,9 @@ func (s *Source) scanLogs(files []listedFile, progress Progress) (logs []scanned
 	return logs, nil
 }
 
-// link sets the ranges. It leaves out runs that no snapshot leads up to: a copy of a subfolder has
-// such files if the node deleted obsolete ones while it was being made.
+// link builds s.Ranges from snapshots and runs. It leaves out runs that no snapshot leads up to. A
+// copy of a subfolder has such runs if the node deleted obsolete files while the copy was being
+// made.
 func (s *Source) link(snapshots []snapshot, runs []run) {
 	for _, base := range snapshots {
 		if n := len(s.Ranges); n == 0 || base.Index > s.Ranges[n-1].Last.Index {
@@ -314,8 +318,8 @@ func (s *Source) link(snapshots []snapshot, runs []run) {
 }
 
 // checkEnd returns an error if entries are missing between the newest full backup and the newest
-// log file. A restore would silently lose the writes after that gap. An earlier gap loses nothing
-// but its own moments.
+// log file. A restore would silently lose the writes after that gap. An earlier gap is harmless,
+// except that the moments within it cannot be restored.
 func (s *Source) checkEnd(logs []scannedLog) error {
 	last := s.Last().Index
 	i := slices.IndexFunc(logs, func(l scannedLog) bool { return l.first > last+1 })

@@ -6,7 +6,8 @@ import (
 )
 
 // Span returns when the oldest full backup of a subfolder was created, and the subfolder's newest
-// position. It reads only the end of the subfolder, so unlike Open it is quick, and proves nothing.
+// position. It reads only the end of the subfolder, so unlike Open it is quick, and does not verify
+// the backup.
 func Span(dir string) (begin time.Time, end Position, err error) {
 	l, err := list(dir)
 	if err != nil {

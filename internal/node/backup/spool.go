@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// Spool writes a frozen state to a destination that may be slow. A frozen state keeps all data in
-// memory that is overwritten meanwhile. So while memory is short, the state is written to a
-// temporary file at full speed, and the destination gets it from there.
+// Spool writes a frozen state to a destination that may be slow. Until it is written, a frozen
+// state keeps the old version of all overwritten data in memory. So while memory is short, Spool
+// writes the state to a temporary file at full speed, and copies it from there to the destination.
 type Spool struct {
 	State io.WriterTo // it is written on another goroutine, and must not panic
 	Dir   string      // for the temporary file
-	// ShouldSpill reports whether the next chunk should go to the file. If that fails, the state waits
-	// for the destination.
+	// ShouldSpill reports whether the next chunk should go to the file. If writing the file fails, the
+	// state waits for the destination.
 	ShouldSpill func() bool
 }
 
 // spillCheckInterval is how often a state that waits for its destination calls ShouldSpill.
 const spillCheckInterval = 20 * time.Millisecond
 
-// spoolPart is the next output: the file up to fileBytes, and then chunk.
+// spoolPart describes the next output for the destination: first the temporary file up to the
+// offset fileBytes, and then chunk.
 type spoolPart struct {
 	fileBytes int64
 	chunk     []byte

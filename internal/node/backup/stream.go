@@ -10,19 +10,20 @@ import (
 // Stream is the destination of a full backup whose reader gives up if no bytes arrive.
 type Stream interface {
 	io.Writer
-	// Push sends what was written, without waiting for more.
+	// Push flushes the written bytes to the reader, without waiting for more.
 	Push()
 }
 
-// A state may take long for its next bytes, for example if its database is copied to a file first.
-// Meanwhile a Stream gets an empty state record at each keepaliveInterval, but not for ever.
+// A state may take long to produce its next bytes, for example if its database is copied to a file
+// first. Meanwhile a Stream gets an empty state record at each keepaliveInterval, up to
+// maxKeepalives in a row.
 const (
 	keepaliveInterval = 500 * time.Millisecond
 	maxKeepalives     = int(time.Hour / keepaliveInterval)
 	maxFailureBytes   = 1 << 10
 )
 
-// keepalive lets a timer write records between those of the state.
+// keepalive passes the state's writes on, and lets a timer write keepalive records between them.
 type keepalive struct {
 	mu     sync.Mutex
 	state  io.Writer
@@ -54,8 +55,9 @@ func (k *keepalive) run(done <-chan struct{}, send func()) {
 	}
 }
 
-// streamState is writeState for a Stream, to which e writes through out. If the state fails after
-// the first bytes were sent, a last record gives the reader the cause.
+// streamState writes the state like writeState, and sends keepalives while the state writes
+// nothing. e writes to the Stream through out. If the state fails after the first bytes were sent,
+// a last record gives the reader the cause.
 func (f *Full) streamState(to Stream, out *bufio.Writer, e *encoder, records io.Writer) error {
 	send := func(kind uint32, payload string) {
 		if e.record(kind, []byte(payload)); out.Flush() == nil {

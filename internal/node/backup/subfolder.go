@@ -30,7 +30,7 @@ import (
 //     uses the file's complete records. An older log file that ends in this way is damaged.
 //   - If entries are missing between the newest full backup and a later log file, the continuous
 //     backup is damaged. Entries that are missing before the newest full backup are only a gap in
-//     the history.
+//     the moments that can be restored.
 
 const (
 	createdFormat = "20060102T150405.000Z"
@@ -49,12 +49,12 @@ func formatFullName(index uint64, created time.Time) string {
 
 func formatLogName(first uint64) string { return fmt.Sprintf("log-%020d.backup", first) }
 
-// listedFile is what the name of a file says about it.
+// listedFile holds the facts that a file's name encodes.
 type listedFile struct {
 	path    string
 	kind    string    // as in its Header
 	index   uint64    // likewise
-	created time.Time // only of a full backup
+	created time.Time // set only for a full backup
 }
 
 // listing has the files of a subfolder, each kind in ascending order. It omits foreign files.
@@ -102,8 +102,8 @@ func (l *listing) current() (files []listedFile) {
 	return files
 }
 
-// obsolete returns the paths of the files that no moment from horizon on needs: those before the
-// newest full backup that existed then.
+// obsolete returns the paths of the files that are not needed to restore any moment from horizon
+// on. These are the files before the newest full backup that existed at horizon.
 func (l *listing) obsolete(horizon time.Time) (paths []string) {
 	base := len(l.fulls) - 1
 	for base >= 0 && l.fulls[base].created.After(horizon) {

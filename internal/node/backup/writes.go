@@ -29,17 +29,20 @@ func (e *Entry) Requests() (all []api.Request) {
 	return all
 }
 
-// IsSkipped reports whether the source records that one of Requests was not executed.
+// IsSkipped reports whether the source records that a request was not executed. request is an index
+// into the result of Requests.
 func (e *Entry) IsSkipped(request int) bool {
 	_, found := slices.BinarySearch(e.Skipped, uint32(request))
 	return found
 }
 
-// Extend adds the beginning of e, which is the entry after the selection. kept takes the place of
-// e.Requests, and lacks their last writesLeftOut writes.
+// Extend appends a truncated copy of e to the selection. e must be the entry that follows the
+// selection. The copy has the requests kept, which are e.Requests without their last writesLeftOut
+// writes.
 //
-// The result is another entry than e, so it gets another term, which differs for each cut. Nodes
-// take restored data with the same index and term for equal (storage.Origin).
+// The copy differs from e, so its term is raised by writesLeftOut, which gives each truncation its
+// own term. Otherwise nodes would treat different restored data as equal, because they compare it
+// by index and term (storage.Origin).
 func (s *Selection) Extend(e *Entry, kept []api.Request, writesLeftOut int) {
 	content, batches := decodeCommands(e)
 	content.Batches = nil
