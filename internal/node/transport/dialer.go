@@ -10,7 +10,8 @@ import (
 // dialTimeout is how long a node waits for a TCP connection to one IP address.
 const dialTimeout = 2 * time.Second
 
-// DialFunc connects to a peer address. Every outgoing peer connection is opened by one.
+// DialFunc connects to a peer address. The transport opens every outgoing peer connection with a
+// DialFunc.
 type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
 // dialTCP connects to an IP address; see resolver for names.
@@ -60,8 +61,8 @@ func (t *Transport) speaksTLS(ctx context.Context, address string) bool {
 	return err != nil && answered
 }
 
-// Reachable reports whether a peer address accepts a connection within the timeout, which
-// begins after the look-up.
+// Reachable reports whether a peer address accepts a connection within timeoutMs, which is counted
+// from the end of the name look-up.
 func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
 	t.awaitLookUp(address)
 	ctx, cancel := context.WithTimeout(t.ctx, time.Duration(timeoutMs)*time.Millisecond)
@@ -74,7 +75,8 @@ func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
 	return true
 }
 
-// awaitLookUp waits until a dial of an address has the IP addresses that it needs.
+// awaitLookUp waits until the resolver has IP addresses for the host in address, or has failed. It
+// returns at once if the transport does not use its own resolver.
 func (t *Transport) awaitLookUp(address string) {
 	host, _, err := net.SplitHostPort(address)
 	if t.resolver != nil && err == nil {

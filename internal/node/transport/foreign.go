@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A program that embeds a node may supply its own connections. The transport relies on properties
-// of TCP sockets that those need not have:
+// A program that embeds a node may supply its own connections, called foreign connections here. The
+// transport relies on properties of TCP sockets that a foreign connection need not have:
 //
 //   - A small write completes while the peer is writing too. Over net.Pipe, a failing TLS handshake
 //     would block both sides.
@@ -21,8 +21,8 @@ import (
 // A bridge provides these properties on top of any net.Conn, at the price of one copy.
 
 const (
-	// foreignDialTimeout limits a program's own dial, which may include a look-up, and handshakes of
-	// its own.
+	// foreignDialTimeout limits a call of a program's own dial function, which may include a name
+	// look-up and the program's own handshakes.
 	foreignDialTimeout = SlowLookUp + 5*time.Second
 
 	// bridgeLinger is how long a closed bridge may take to write its last bytes.
@@ -72,8 +72,8 @@ func AdaptListener(l net.Listener) net.Listener {
 	return foreign
 }
 
-// foreignListener is a program's listener. A part of a shared port, as with package cmux, may block
-// in Accept long after Close.
+// foreignListener wraps a program's listener, so that Close ends Accept. A listener on a shared
+// port, as with package cmux, may otherwise block in Accept long after Close.
 type foreignListener struct {
 	net.Listener
 	open      context.Context
@@ -120,7 +120,8 @@ type bridge struct {
 }
 
 // copyOut writes to the foreign connection until the bridge is closed. After a failed write it
-// discards the rest, so that the transport gets to read what has arrived, and then the end.
+// discards the remaining output, so that the transport can still read the input that has arrived,
+// and then the end of the input.
 func (b *bridge) copyOut(far net.Conn) {
 	copyPlainly(b.foreign, far)
 	b.closeForeign()
@@ -128,7 +129,8 @@ func (b *bridge) copyOut(far net.Conn) {
 }
 
 // copyIn reads from the foreign connection until it ends. After the bridge is closed it discards
-// the rest, so that the peer's last write cannot keep the peer from reading this side's.
+// the remaining input. Otherwise the peer could block in its last write, and never read this side's
+// last bytes.
 func (b *bridge) copyIn(far net.Conn) {
 	copyPlainly(far, b.foreign)
 	far.Close()

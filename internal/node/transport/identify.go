@@ -9,8 +9,9 @@ import (
 )
 
 // Identify asks the node at an address for its hello, as WhoIs does. The hello is zero if no node
-// answers within the timeout, which begins after the look-up. connected then reports whether the
-// address accepts connections, and mismatch describes TLS settings that keep the two nodes apart.
+// answers within the timeout, which begins after the name look-up. connected then reports whether
+// the address accepts connections, and mismatch describes any TLS settings that prevent the two
+// nodes from connecting.
 func (t *Transport) Identify(address string, timeout time.Duration) (
 	hello wire.Hello, connected bool, mismatch string,
 ) {

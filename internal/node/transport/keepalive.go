@@ -6,12 +6,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// keepaliveInterval suits a proxy that closes a connection after 5 s without data. Proxies do not
-// count the keepalives of TCP. The end of an idle entry connection would end its link, and a
-// follower takes that for the death of its leader.
+// keepaliveInterval is short enough for a proxy that closes a connection after 5 s without data.
+// Proxies do not count TCP's own keepalives as data. If a proxy closed an idle entry connection,
+// the whole link would end, and a follower would conclude that its leader has died.
 const keepaliveInterval = 3 * time.Second
 
-// sendKeepalives serves all dialed connections with one wake-up, until the transport is closed.
+// sendKeepalives sends a keepalive on the dialed connections at each keepaliveInterval, until the
+// transport is closed. One ticker serves all connections, so the process wakes only once.
 func (t *Transport) sendKeepalives() {
 	ticker := time.NewTicker(keepaliveInterval)
 	defer ticker.Stop()
@@ -40,8 +41,8 @@ func (p *peer) sendKeepalives() {
 	}
 }
 
-// sendKeepalive repeats the last tally without blocking, unless there is other data to write. The
-// caller holds peer.mu.
+// sendKeepalive resends the last tally frame (see appendTally) as a keepalive, without blocking. It
+// does nothing if there is other data to write. The caller holds peer.mu.
 func (s *sender) sendKeepalive() {
 	if s.isBusy() {
 		return

@@ -8,18 +8,20 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// link is the established connections of one direction, or the connection of one snapshot. They end
-// together, so a peer is either connected or not.
+// link holds the established connections to a peer in one direction, or the connection of one
+// snapshot transfer. Its entry connection carries the bulk messages (wire.IsBulk), and its control
+// connection the others. The connections are closed together, so a peer is either connected or not.
 type link struct {
 	conn      net.Conn
 	entryConn net.Conn   // nil: conn carries the bulk messages too
-	hello     wire.Hello // of the peer
-	address   string     // at which this node has dialed the peer
+	hello     wire.Hello // the peer's hello
+	address   string     // the address at which this node has dialed the peer
 
 	broken chan struct{} // closed when the link has ended
 	once   sync.Once
 
-	// One for each connection that carries messages; the entry connection comes first.
+	// An accepted link has a reader, and a dialed link a sender, for each connection that carries
+	// messages. The entry connection comes first.
 	readers []*reader // of an accepted link
 	senders []*sender // of a dialed link
 }
@@ -38,7 +40,7 @@ func (l *link) close() {
 	})
 }
 
-// addSenders prepares a dialed link.
+// addSenders creates a sender for each connection of a dialed link.
 func (l *link) addSenders(p *peer) {
 	q := &p.queue
 	if l.entryConn == nil {
@@ -51,7 +53,7 @@ func (l *link) addSenders(p *peer) {
 	l.senders = []*sender{entries, control}
 }
 
-// runSenders sends what is queued until the link breaks or ctx ends.
+// runSenders sends the queued messages until the link breaks or ctx ends.
 func (l *link) runSenders(ctx context.Context) {
 	stop := context.AfterFunc(ctx, l.close)
 	defer stop()

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A mismatch is a difference between the TLS settings of two nodes that keeps them apart. Each
-// description continues a sentence that begins with "the peer".
+// A mismatch is a difference between the TLS settings of two nodes that prevents them from
+// connecting. Each description continues a sentence that begins with "the peer".
 var (
 	errPeerIsPlain = errors.New("does not use TLS, which this node requires: start it with --certs, " +
 		"or start this node with --allow-plain")
@@ -58,8 +58,8 @@ func CertificateMismatch(err error) string {
 }
 
 const (
-	// A peer that keeps hanging up is diagnosed only after this time, and then at this interval. A
-	// node that is stopping hangs up too, but not for long.
+	// hangUpPeriod is how long a peer must keep hanging up before it is diagnosed, and the interval
+	// between further diagnoses. A node that is stopping hangs up too, but not for long.
 	hangUpPeriod = time.Second
 
 	// mismatchLifetime is how long a mismatch is reported after the last failed dial.
@@ -74,7 +74,7 @@ type mismatches struct {
 
 type mismatch struct {
 	description string    // "" if the peer has hung up for an unknown reason
-	at          time.Time // of the last diagnosis, or of the first hang-up
+	at          time.Time // the time of the last diagnosis, or of the first hang-up
 }
 
 func (m *mismatches) get(address string) (mismatch, bool) {
@@ -116,7 +116,8 @@ func (t *Transport) diagnose(ctx context.Context, address string, err error) {
 		return
 	case time.Since(last.at) < hangUpPeriod:
 		return
-	case t.config.Security == nil && t.speaksTLS(ctx, address): // it gives a plain peer no reason
+	// A node that requires TLS hangs up on a plain peer without giving a reason, so probe for TLS.
+	case t.config.Security == nil && t.speaksTLS(ctx, address):
 		err = errPeerNeedsTLS
 	}
 	description := describeMismatch(err)

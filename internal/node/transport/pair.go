@@ -35,7 +35,8 @@ type pairs struct {
 
 type pairKey struct{ node, life, pair uint64 }
 
-// channel returns the channel on which the connections with this hello meet. Call done afterwards.
+// channel returns the channel on which a link's entry connection is passed to the goroutine of its
+// control connection. h is the hello of either connection. Call done afterwards.
 func (p *pairs) channel(h wire.Hello) (meeting chan accepted, done func()) {
 	key := pairKey{h.Node, h.Life, h.Pair}
 	p.mu.Lock()
@@ -67,7 +68,8 @@ func (p *pairs) handOver(ctx context.Context, entries accepted) error {
 	return errUnpaired
 }
 
-// await returns the entry connection of the control connection with this hello.
+// await waits for the entry connection that belongs to the control connection whose hello is h, and
+// returns it.
 func (p *pairs) await(ctx context.Context, h wire.Hello) (accepted, error) {
 	meeting, done := p.channel(h)
 	defer done()

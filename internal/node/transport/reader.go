@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// reader reads the messages of an established connection. One goroutine reads at a time. It is
-// lent to Config.Borrow after each batch, and replaced if it stays away: see Transport.Reclaim.
+// reader reads the messages of an established connection. One goroutine reads at a time. After each
+// batch, that goroutine calls Config.Borrow, which is called a loan. If the call takes too long,
+// Transport.Reclaim replaces the goroutine.
 type reader struct {
 	peer    *peer
 	link    *link
@@ -45,7 +46,8 @@ func (p *peer) newReaderPair(l *link, controlInput, entryInput io.Reader) []*rea
 	return []*reader{entries, control}
 }
 
-// run passes on what arrives, until the connection fails or another goroutine has taken over.
+// run passes the received messages to the handler, until the connection fails or another goroutine
+// has taken over.
 func (r *reader) run() {
 	p := r.peer
 	for {
@@ -75,13 +77,15 @@ func (r *reader) run() {
 	}
 }
 
-// checkProgress counts a batch of the entry connection, or holds back one of the control connection
-// while the entry connection is stalled. It returns the messages to deliver.
+// checkProgress returns the messages of batch to deliver. On the entry connection, it counts them
+// for the entryWatch. On the control connection, it blocks while the entry connection is stalled,
+// and fails if the stall lasts too long.
 func (r *reader) checkProgress(batch []wire.Message) ([]wire.Message, error) {
 	p := r.peer
 	switch {
 	case r.isControl:
-		// The sender gives up after the WriteTimeout, and cannot name the cause.
+		// The sender gives up after its WriteTimeout, but cannot name the cause. So time out earlier
+		// here, where the cause is known.
 		err := r.watch.awaitProgress(r.link, p.t.config.WriteTimeout*4/5)
 		if errors.Is(err, errStalled) {
 			p.t.warn("stalled", p.id, "small messages from a peer arrive, but its entries do not; check "+
@@ -116,7 +120,8 @@ func (t *Transport) Reclaim() {
 	}
 }
 
-// reclaim is Reclaim for one connection. The caller holds peer.mu.
+// reclaim starts a new goroutine for r if its goroutine is still in the same loan as at the
+// previous call. The caller holds peer.mu.
 func (r *reader) reclaim() {
 	loan := r.loan.Load()
 	if loan != 0 && loan == r.seen && r.loan.CompareAndSwap(loan, 0) {
@@ -136,7 +141,7 @@ func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
 		}
 		size += wire.HeaderBytes + len(body)
 		if sent, isTally := wire.DecodeTally(body); isTally {
-			if r.isControl { // elsewhere it is only a keepalive
+			if r.isControl { // on other connections a tally is only a keepalive
 				r.watch.onTally(sent)
 			}
 			continue
@@ -154,8 +159,8 @@ func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
 	return batch, size, nil
 }
 
-// readFrame returns the body of the next frame. A message that refers to the memory of its frame
-// gets a frame of its own; the others share scratch.
+// readFrame returns the body of the next frame. If the decoded message will alias the frame's
+// memory, the frame gets its own buffer. Other frames reuse r.scratch.
 func (r *reader) readFrame() ([]byte, error) {
 	buf := r.scratch
 	head, err := r.buffer.Peek(wire.HeaderBytes + 2)
@@ -172,7 +177,7 @@ func (r *reader) hasFrame() bool {
 	return len(head) == wire.HeaderBytes && wire.FrameBytes(head) <= buffered
 }
 
-// addressed returns an error for a raft message with another sender or receiver than the two ends
+// addressed returns an error if the sender and the receiver of a Raft message are not the two ends
 // of the connection. Package raft does not check that.
 func (p *peer) addressed(m wire.Message) error {
 	if m.Raft == nil {

@@ -11,33 +11,36 @@ import (
 	"time"
 )
 
-// With the first of two name servers down, a look-up takes 5 s, and longer with a search list. So a
-// look-up has a time of its own, and goes on when the dial that began it gives up. While it lasts,
-// dials use the addresses that the name had before.
+// If the first of two name servers is down, a look-up takes 5 s, and longer with a search list. So
+// a look-up has its own timeout, and continues when the dial that began it gives up. While it runs,
+// dials use the addresses from the name's previous look-up.
 
-// SlowLookUp is the longest look-up that must keep no peer out.
+// SlowLookUp is the longest name look-up that must not prevent a connection to a peer.
 const SlowLookUp = 10 * time.Second
 
 const (
 	lookUpTimeout = 2 * SlowLookUp
 
-	// quickLookUp is how long a dial waits for a look-up if it has earlier addresses.
+	// quickLookUp is how long a dial waits for a look-up before it uses the name's earlier addresses,
+	// if there are any.
 	quickLookUp = 200 * time.Millisecond
 
 	// fallbackDelay is the time after which the next IP address of a name is dialed too (RFC 8305).
 	fallbackDelay = 250 * time.Millisecond
 
-	maxNames = 1024 // operators and peers can name any number of hosts
+	// maxNames bounds resolver.lookUps, because operators and peers can name any number of hosts.
+	maxNames = 1024
 )
 
-// resolver dials over TCP. It is the default of Config.Dial.
+// resolver resolves host names, and dials their addresses over TCP. Its dial is the default of
+// Config.Dial.
 type resolver struct {
 	ctx        context.Context // ends the look-ups
 	lookUpHost func(ctx context.Context, host string) ([]string, error)
 	dialIP     DialFunc
 
 	mu      sync.Mutex
-	lookUps map[string]*lookUp // the newest of each name
+	lookUps map[string]*lookUp // the newest look-up of each name
 }
 
 // lookUp is one look-up of a name.
@@ -47,7 +50,7 @@ type lookUp struct {
 
 	done      chan struct{} // closed once the fields below are set
 	addresses []string
-	err       error // only without addresses
+	err       error // set only if there are no addresses
 }
 
 func newResolver(ctx context.Context) *resolver {

@@ -66,7 +66,8 @@ func newSecureConn(
 }
 
 // Close closes the socket. tls.Conn.Close would first write an alert, which can block for seconds
-// while the caller holds a lock. Frames have lengths, so the peer needs no alert to detect a cut.
+// while the caller holds a lock. Frames have lengths, so the peer needs no alert to detect a
+// truncated stream.
 func (c *secureConn) Close() error { return c.socket.Close() }
 
 // socket is the connection below a secureConn.
@@ -97,9 +98,10 @@ func socketOf(conn net.Conn) net.Conn {
 
 type writeFunc func([]byte) (int, error)
 
-// writerOf returns the function that writes to conn, given one that writes to socketOf(conn). Our
-// writers let a deadline expire and retry, to see whether a slow link makes progress. That must
-// happen below TLS, because a timeout breaks a TLS connection. Call it before conn is shared.
+// writerOf returns the function that writes to conn. toSocket must write to socketOf(conn); with
+// TLS, it receives the encrypted bytes. The transport's writers let a deadline expire and retry, to
+// see whether a slow link makes progress. That must happen below TLS, because a timeout breaks a
+// TLS connection. Call writerOf before conn is shared.
 func writerOf(conn net.Conn, toSocket writeFunc) writeFunc {
 	c, ok := conn.(*secureConn)
 	if !ok {

@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
-// maxDirectBytes is the most that the caller of Send encodes and writes itself.
+// maxDirectBytes is the size limit of a direct write, in which the caller of Send encodes and
+// writes the messages itself.
 const maxDirectBytes = 128 << 10
 
 // maxCopiedBytes is the largest entry or batch that is copied into its frame.
@@ -26,19 +27,20 @@ type sender struct {
 	conn    net.Conn
 	socket  *sockets.Conn // nil if the connection cannot be written without blocking
 	write   writeFunc     // encrypts, if the connection has TLS, and calls toSocket
-	lanes   []*lane       // of the peer's queue, whose messages it carries
-	entries *sender       // set at a control connection: the sender of its entry connection
+	lanes   []*lane       // the lanes of the peer's queue from which it takes messages
+	entries *sender       // on a control connection: the sender of the link's entry connection
 	wake    chan struct{} // something is queued
 
 	throttled atomic.Bool   // the receiver's window was closed a moment ago: see watch
-	begun     atomic.Uint64 // the messages whose write has begun
+	begun     atomic.Uint64 // counts the messages whose write has begun
 
-	// writing is the bytes that the goroutine has taken, and not yet written. peer.mu guards it. The
-	// fields below belong to the goroutine while it is not 0, and are guarded by peer.mu otherwise.
+	// writing is the number of bytes that the sender's goroutine has taken from the queue, and not yet
+	// written. peer.mu guards it. The fields below belong to that goroutine while writing is not 0,
+	// and are guarded by peer.mu otherwise.
 	writing int
 	frames  []byte
 	written int    // the bytes of the frames that were written last
-	tally   uint64 // the last count of the entry connection that this one has carried
+	tally   uint64 // the last tally that this connection has sent; see appendTally
 	direct  bool   // the caller of Send, or of sendKeepalive, is writing
 	unsent  []byte // the rest of a direct write, encrypted already
 }
@@ -62,8 +64,8 @@ func (s *sender) toSocket(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// sendDirect writes messages without blocking, and reports true, if they are small and nothing has
-// to be sent before them. The caller holds peer.mu.
+// sendDirect writes messages without blocking, if they are small and nothing has to be sent before
+// them. It reports whether it has taken them. The caller holds peer.mu.
 func (s *sender) sendDirect(messages []wire.Message) bool {
 	p := s.peer
 	if s.socket == nil || s.isBusy() || p.silent() {
@@ -95,7 +97,9 @@ func (s *sender) isBusy() bool {
 	return s.writing > 0 || len(s.unsent) > 0 || slices.ContainsFunc(s.lanes, isWaiting)
 }
 
-// appendTally reports the count of the entry connection, if it has changed; see wire.EntryWatch.
+// appendTally appends a tally frame to frames if the tally has changed. The tally is the number of
+// messages sent on the entry connection. The control connection reports it, so that the receiver
+// can detect a stall; see wire.EntryWatch.
 func (s *sender) appendTally(frames []byte) []byte {
 	if s.entries == nil || s.entries.begun.Load() == s.tally {
 		return frames
@@ -131,13 +135,15 @@ func (s *sender) writeFrames(messages []wire.Message) error {
 	return nil
 }
 
-// count records the frames that were written last. The caller holds peer.mu.
+// count adds the last write, which had the given number of frames, to the peer's counters. The
+// caller holds peer.mu.
 func (s *sender) count(frames int) {
 	s.peer.counters.sentFrames += uint64(frames)
 	s.peer.counters.sentBytes += uint64(s.written)
 }
 
-// run sends what is queued, a burst in one write, until the link ends.
+// run sends the queued messages until the link ends. It combines a burst of messages into one
+// write.
 func (s *sender) run() {
 	p, l := s.peer, s.link
 	var messages []wire.Message
@@ -191,7 +197,8 @@ func (s *sender) writeBurst(messages []wire.Message) error {
 	return nil
 }
 
-// writeAll writes b to the socket, for as long as the socket takes any bytes of it.
+// writeAll writes all of b to the socket. It fails after an error, or if the socket accepts no
+// bytes for stallLimit.
 func (s *sender) writeAll(b []byte) (written int, err error) {
 	p, socket := s.peer, socketOf(s.conn)
 	for moved := time.Now(); len(b) > 0; {
@@ -207,7 +214,7 @@ func (s *sender) writeAll(b []byte) (written int, err error) {
 	return 0, nil
 }
 
-// stallLimit returns how long a connection may take no data.
+// stallLimit returns how long the connection may accept no data before it counts as broken.
 func (s *sender) stallLimit() time.Duration {
 	if s.throttled.Load() {
 		return throttledTimeouts * s.peer.t.config.WriteTimeout
@@ -218,12 +225,14 @@ func (s *sender) stallLimit() time.Duration {
 // watch reads from a connection on which nothing should arrive. So it notices a broken connection
 // before the next write does.
 //
-// It also notices a closed window. A slow proxy opens its window in large steps, many seconds
-// apart, and the system would close the connection as if the peer were unreachable. That takes a
-// WriteTimeout, so an idle connection can be checked less often, which saves wake-ups.
+// It also notices when the receiver's TCP window is closed, and then raises the stall limit. A slow
+// proxy opens its window in large steps, many seconds apart, and the kernel would otherwise close
+// the connection as if the peer were unreachable. The kernel does that only after a WriteTimeout,
+// so an idle connection can be checked less often, which saves wake-ups.
 func (s *sender) watch() {
 	p := s.peer
-	socket := socketOf(s.conn) // a read of TLS could write an alert, and only the sender may write
+	// Read below TLS, because a TLS read could write an alert, and only the sender may write.
+	socket := socketOf(s.conn)
 	tcp, _ := socket.(*net.TCPConn)
 	var b [1]byte
 	var begun uint64
@@ -247,7 +256,8 @@ func (s *sender) watch() {
 		}
 		closed := sockets.WindowClosed(tcp)
 		if throttled := closed || wasClosed; s.throttled.Swap(throttled) != throttled {
-			sockets.LimitUnacked(tcp, s.stallLimit()) // tune has logged it if this cannot work
+			// The error is ignored, because tune has already logged it.
+			sockets.LimitUnacked(tcp, s.stallLimit())
 		}
 		wasClosed = closed
 	}

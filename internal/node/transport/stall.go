@@ -77,7 +77,7 @@ func (w *entryWatch) awaitProgress(l *link, timeout time.Duration) error {
 	return nil
 }
 
-// watchedInput reports the bytes that arrive on an entry connection.
+// watchedInput wraps the input of an entry connection, and notifies watch whenever bytes arrive.
 type watchedInput struct {
 	io.Reader
 	watch *entryWatch
