@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// mount is a part of a hierarchy of control groups in the file system.
+// mount is a place in the file system where a hierarchy of control groups, or a subtree of one, is
+// mounted.
 type mount struct {
-	group string // the group that it shows
+	group string // the control group that appears at dir
 	dir   string
 }
 
-// groupLimit returns the least limit of the process's control group and its ancestors.
+// groupLimit returns the lowest memory limit of the process's control group and its ancestors.
 func groupLimit(root fs.FS) int64 {
 	limit := int64(unlimited)
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
@@ -40,8 +41,9 @@ func groupLimit(root fs.FS) int64 {
 
 func hasMemory(list string) bool { return slices.Contains(strings.Split(list, ","), "memory") }
 
-// mounts returns the usual place of the hierarchy with these controllers, which are "" in version
-// 2, and each place where it is mounted. A container may see only its own group there.
+// mounts returns the default mount point of the hierarchy that has these controllers, and each
+// mount point that mountinfo lists for it. controllers is "" in cgroup version 2. In a container, a
+// mount may show only the container's own control group.
 func mounts(root fs.FS, controllers string) []mount {
 	all := []mount{{"/", path.Join("/sys/fs/cgroup", controllers)}}
 	table, _ := fs.ReadFile(root, "proc/self/mountinfo")
@@ -60,8 +62,8 @@ func mounts(root fs.FS, controllers string) []mount {
 	return slices.Compact(all)
 }
 
-// limitOfGroup returns the least limit in a group's directory. Above memory.high the kernel stalls
-// the process.
+// limitOfGroup returns the lowest memory limit in a control group's directory. memory.high counts
+// as a limit, because the kernel stalls a process that exceeds it.
 func limitOfGroup(root fs.FS, dir, controllers string) int64 {
 	if controllers == "" {
 		return min(number(root, dir+"/memory.max", ""), number(root, dir+"/memory.high", ""))
@@ -69,8 +71,9 @@ func limitOfGroup(root fs.FS, dir, controllers string) int64 {
 	return min(number(root, dir+"/memory.limit_in_bytes", ""), hierarchicalLimit(root, dir))
 }
 
-// hierarchicalLimit returns the least limit of a version 1 group and all its ancestors, even those
-// that are not mounted. If they have no limit, the kernel shows a number just below unlimited.
+// hierarchicalLimit returns the lowest memory limit of a version 1 control group and all its
+// ancestors, even those that are not mounted. If they have no limit, the kernel shows a number just
+// below unlimited.
 func hierarchicalLimit(root fs.FS, dir string) int64 {
 	return number(root, dir+"/memory.stat", "hierarchical_memory_limit ")
 }

@@ -20,22 +20,27 @@ import (
 // TestSnapshotUnderLoad in test/e2e/limits checks these bounds. While a node has its ballast, it
 // holds up to ballastBytes of garbage in addition.
 
-// Guard follows the memory limit of the process, and reports how much of it the heap takes.
+// Guard tracks the memory limit of the process, and reports how much of it the heap uses.
 type Guard struct {
-	limit   atomic.Int64 // limits.usable
-	soft    int64        // the last softLimit
-	collect chan bool    // false only fits the collector to a heap that may have grown
+	limit atomic.Int64 // limits.usable
+	soft  int64        // the last softLimit
+	// collect wakes run. true requests a garbage collection. false only has the collector's limit
+	// adjusted, because the heap may have grown.
+	collect chan bool
 	closing chan struct{}
 	closed  chan struct{}
 }
 
-// The ballast is never touched, so it takes addresses and no memory. The collector runs when the
-// heap has doubled. A node with little data, and thousands of requests a second, would collect many
-// times a second, for a few megabytes each time; with this, it does when there are some 40 more.
+// ballastBytes is the size of the ballast, an allocation that makes garbage collections less
+// frequent. It is never touched, so it takes address space but no memory. The collector runs when
+// the heap has doubled. Without the ballast, a node with little data and thousands of requests a
+// second would collect many times a second, and free a few megabytes each time. With it, the node
+// collects only after about 40 MB more.
 const ballastBytes = 32 << 20
 
-// NewGuard starts a guard. With fit, it also fits Go's garbage collector to the limit until it is
-// closed. That concerns the whole process, so only a program that is nothing but a node sets fit.
+// NewGuard starts a guard. If fit is true, the guard also adjusts Go's garbage collector to the
+// limit until it is closed. That affects the whole process, so only a program that runs nothing but
+// a node sets fit.
 func NewGuard(fit bool) *Guard {
 	g := &Guard{
 		collect: make(chan bool, 1), closing: make(chan struct{}), closed: make(chan struct{}),
@@ -57,8 +62,9 @@ func (g *Guard) Close() {
 // Usage returns the size of the live heap, and the memory that the heap can have, in bytes. limit
 // is 0 if it is not known.
 //
-// The size is as of the last garbage collection. While the heap with its garbage is above maxLive,
-// unless that is 0, Usage asks for another collection, because the live heap may be on either side.
+// live is as of the last garbage collection. If maxLive is not 0, and the heap including its
+// garbage exceeds it, Usage requests another collection, because the live heap may be above or
+// below maxLive.
 func (g *Guard) Usage(maxLive int64) (live, limit int64) {
 	live, withGarbage := heapBytes()
 	if limit = g.limit.Load(); limit == unlimited {
@@ -79,7 +85,8 @@ func heapBytes() (live, withGarbage int64) {
 	return int64(s[0].Value.Uint64()), int64(s[1].Value.Uint64())
 }
 
-// run follows the limit, which may change while the process runs, and collects on request.
+// run polls the limit, which may change while the process runs, and collects garbage when Usage
+// requests it.
 func (g *Guard) run(fit bool) {
 	defer close(g.closed)
 	var ballast []byte
@@ -122,15 +129,16 @@ func (g *Guard) run(fit bool) {
 	}
 }
 
-// limitPoll decides when to read the limit again. That opens several files, which is a notable
-// part of an idle node's work.
+// limitPoll decides when to read the limit again. Reading it opens several files, which is a
+// notable part of an idle node's work.
 type limitPoll struct {
-	heap    int64 // with its garbage, at the last reading
+	heap    int64 // the heap's size including garbage, when the limit was last read
 	seconds int   // since then
 }
 
-// isDue is called every second. It returns true, but only every fifth time while the heap is far
-// below the limit and hardly changes.
+// isDue reports whether to read the limit now. It is called every second, and normally returns
+// true. While the heap is far below the limit and hardly changes, it returns true only every fifth
+// time.
 func (p *limitPoll) isDue(heap, limit int64) bool {
 	p.seconds++
 	steady := p.heap <= heap && heap < p.heap+1<<20
@@ -158,10 +166,11 @@ func (g *Guard) fitCollector() {
 	}
 }
 
-// softLimit returns the size at which the collector runs at the latest. It leaves room for thread
-// stacks and fragmentation, and rises with a live heap that is near it, or the collector would run
-// without a pause. The runtime never unmaps memory, and ulimit -d counts what is mapped. So once
-// fragmentation has used a part of that room, less garbage is allowed.
+// softLimit returns the value for debug.SetMemoryLimit: the size at which the collector runs at the
+// latest. It stays below limit, to leave a margin for thread stacks and fragmentation. It rises
+// when the live heap comes near it, because the collector would otherwise run continuously. The
+// runtime never unmaps memory, and ulimit -d counts all mapped memory. So once fragmentation has
+// used a part of the margin, softLimit allows less garbage.
 func softLimit(limit, live, mapped int64) int64 {
 	garbage := live / 2
 	if mapped > limit/6*5 {

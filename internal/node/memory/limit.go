@@ -17,15 +17,16 @@ import (
 // unlimited stands for a limit that does not exist, or is not known.
 const unlimited = math.MaxInt64
 
-// addressSpace is 2 GiB in a 32-bit process, which every such system gives it, and else unlimited.
+// addressSpace is 2 GiB in a 32-bit process, which every 32-bit system provides. In a 64-bit
+// process it equals unlimited.
 const addressSpace = math.MaxInt
 
 // goLimit is GOMEMLIMIT, or unlimited. It is read before a Guard can replace it.
 var goLimit = debug.SetMemoryLimit(-1)
 
-// Limit returns the memory of the process in bytes: the least of RAM, the limits of its control
-// group and that group's ancestors, its resource limits (ulimit -d and -v), GOMEMLIMIT, and the
-// address space of a 32-bit process. It returns 0 if none of these is known.
+// Limit returns the memory available to the process, in bytes. That is the minimum of RAM, the
+// limits of its control group and that group's ancestors, its resource limits (ulimit -d and -v),
+// GOMEMLIMIT, and the address space of a 32-bit process. It returns 0 if none of these is known.
 func Limit() int64 {
 	if total := currentLimits().total; total != unlimited {
 		return total
@@ -33,7 +34,7 @@ func Limit() int64 {
 	return 0
 }
 
-// limits are in bytes.
+// limits holds the memory limits of the process, in bytes.
 type limits struct {
 	total  int64 // see Limit
 	usable int64 // the part of total that Go's runtime can have
@@ -65,9 +66,9 @@ func limitsIn(root fs.FS, goBytes int64) limits {
 	if kB := number(root, "proc/meminfo", "MemTotal:"); kB != unlimited {
 		l.lower(kB<<10, kB<<10)
 	}
-	// Resource limits count addresses, also those that are never touched, such as thread stacks and
-	// the runtime's reservations. So these are not usable, nor is a tenth of the rest, which is lost
-	// to gaps in the heap.
+	// Resource limits count address space, even if it is never touched, such as thread stacks and the
+	// runtime's reservations. That space is not usable for the heap. Neither is a tenth of the rest,
+	// which is lost to gaps in the heap.
 	for _, r := range []struct {
 		limit, used string
 		minShare    int64
@@ -85,7 +86,8 @@ func limitsIn(root fs.FS, goBytes int64) limits {
 	return l
 }
 
-// number returns the first word after a label in a file if it is a number, or unlimited.
+// number returns the positive number that follows label in a file. It returns unlimited if the
+// file, the label or such a number is missing.
 func number(root fs.FS, file, label string) int64 {
 	text, _ := fs.ReadFile(root, file)
 	_, rest, _ := strings.Cut(string(text), label)

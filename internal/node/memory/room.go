@@ -5,9 +5,10 @@ import (
 	"runtime/metrics"
 )
 
-// MakeRoom waits for a garbage collection if the heap is near the collector's limit and has much
-// garbage. Call it before allocating so many bytes in large blocks. Such allocations can outrun a
-// concurrent collection, and the runtime never unmaps the memory that it then takes.
+// MakeRoom runs a garbage collection, and waits for it, if the heap is near the collector's limit
+// and has much garbage. Call it before allocating large blocks, with their total size in bytes.
+// Such allocations can outrun a concurrent collection, and the runtime never unmaps the memory that
+// it then takes.
 func MakeRoom(bytes int64) {
 	s := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
 	metrics.Read(s)
