@@ -2,11 +2,12 @@ package events
 
 import "github.com/drystone-store/drystone/raft"
 
-// DescribeMessage converts a message, for a caller that drives package raft without a Watcher.
+// DescribeMessage converts a Raft message to its form in an event, for a caller that drives package
+// raft without a Watcher.
 func DescribeMessage(m *raft.Message) Message { return messageOf(m) }
 
-// DescribeNode converts a node's state for such a caller. The text of a command is its data, and
-// all durations are zero.
+// DescribeNode converts a node's state to its form in an event, for a caller that drives package
+// raft without a Watcher. The text of a command is its data, and all durations are zero.
 func DescribeNode(r *raft.Raft) State {
 	status, tail := r.Status(), r.Tail(LogTold)
 	log := entriesOf(tail, nil, nil)

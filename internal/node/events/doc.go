@@ -1,8 +1,8 @@
-// Package events tells what the nodes of a cluster do, in a form that people and programs can
+// Package events reports what the nodes of a cluster do, in a form that people and programs can
 // watch: a live cluster, a recording and a run of the simulator give the same events.
 //
-// A Watcher makes events of what the consensus of a node does. A Hub keeps those of the last
-// minutes, and sends them to its subscribers.
+// A Watcher turns the activity of a node's consensus into events. A Hub keeps the events of the
+// last minutes, and sends them to its subscribers.
 //
 // # Events
 //

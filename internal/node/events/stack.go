@@ -10,7 +10,8 @@ import (
 )
 
 // Stack is the top of one stack in a node's own state machine. Listeners cannot derive it from the
-// log, of which they see only the end, and in which a duplicate looks like any other request.
+// log, because they see only the log's last entries, and cannot tell a duplicate from any other
+// request.
 type Stack struct {
 	Name  string   `json:"name"`
 	Size  uint64   `json:"size"`
@@ -26,7 +27,7 @@ type StackTracker struct {
 	stack *Stack // nil: top is not formatted yet
 }
 
-// Observe reads a state after it has changed. It does not allocate.
+// Observe records the stack's top from s. Call it after s has changed. It does not allocate.
 func (t *StackTracker) Observe(s *statemachine.State) {
 	top := s.StackTop()
 	t.mu.Lock()
@@ -36,7 +37,8 @@ func (t *StackTracker) Observe(s *statemachine.State) {
 	}
 }
 
-// Stack returns the same pointer until the stack changes, and nil if there is none.
+// Stack returns the last observed stack, or nil if there is none. It returns the same pointer until
+// the stack changes.
 func (t *StackTracker) Stack() *Stack {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,7 +15,8 @@ const lookupTimeout = 12 * time.Second
 
 // ForEachAddress returns a copy of c for each address of a URL's host, so that a node that hangs
 // does not hide the others behind the same name. The copies connect without another lookup. It
-// returns only c if the host is no name, has no address, or is reached through a proxy.
+// returns only c if the host is an IP address or localhost, does not resolve, or is reached through
+// a proxy.
 func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentials {
 	r, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil || c.address != "" || r.URL.Hostname() == "localhost" {
@@ -42,7 +43,8 @@ func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentia
 	return each
 }
 
-// dial connects to c.address in place of c.host. A redirect may lead to another host.
+// dial connects to target, but replaces the host c.host with c.address. It leaves other hosts
+// unchanged, because a redirect may lead to one.
 func (c Credentials) dial(ctx context.Context, network, target string) (net.Conn, error) {
 	if host, port, _ := net.SplitHostPort(target); host == c.host {
 		target = net.JoinHostPort(c.address, port)

@@ -54,7 +54,7 @@ func isNotHTTP(err error) bool { return strings.Contains(err.Error(), "malformed
 
 // MayBeWrongPort reports whether a server has accepted the connection, but has not responded as a
 // node's HTTP port does. The Redis port replies in its own protocol, and the peer port closes the
-// connection. So may a TCP proxy whose node is down.
+// connection. A TCP proxy whose node is down may also close it.
 func MayBeWrongPort(err error) bool {
 	return isNotHTTP(err) || isClosedByServer(err) || errors.As(err, new(otherServerError))
 }

@@ -35,10 +35,10 @@ type Credentials struct {
 	Token string      // sent as a bearer token; may be empty
 	TLS   *tls.Config // for https; may be nil
 
-	// RootCAs, unless it is nil, returns the CAs that replace those of TLS for a new connection.
+	// RootCAs, if not nil, returns the CAs to trust for a new connection, in place of TLS.RootCAs.
 	RootCAs func() *x509.CertPool
 
-	Pace    *Pace // of status requests; may be nil
+	Pace    *Pace // adapts the timeout of status requests; may be nil
 	NoProxy bool  // ignore the proxy in the environment
 
 	host, address string // connect to this address of this host; see ForEachAddress

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Pace lets the status requests of one command wait for longer than StatusTimeout, if all nodes are
-// slow. A node that is far slower than one that has answered still counts as hung. A Pace is safe
-// for concurrent use. A nil Pace always waits for StatusTimeout.
+// Pace adapts the timeout of one command's status requests, so that they wait longer than
+// StatusTimeout if all nodes are slow. Once a node has answered, a node that is far slower still
+// counts as hung. A Pace is safe for concurrent use. With a nil Pace, the timeout is StatusTimeout.
 type Pace struct {
 	// Limit is how long a request waits while no node has answered. Zero means StatusTimeout.
 	Limit time.Duration
@@ -19,7 +19,7 @@ type Pace struct {
 	slowestLookup time.Duration
 }
 
-// timeout returns how long a status request may take after its lookup.
+// timeout returns how long a status request may take after the lookup of the host name.
 func (p *Pace) timeout() time.Duration {
 	if p == nil {
 		return StatusTimeout
@@ -32,8 +32,8 @@ func (p *Pace) timeout() time.Duration {
 	return max(StatusTimeout, 2*p.slowestAnswer)
 }
 
-// CallTimeout returns a timeout for a small call of package client at a node that has answered. It
-// covers a lookup, a request for the node's identity, and the call.
+// CallTimeout returns a timeout for a small call that package client makes to a node that has
+// already answered. It covers a name lookup, a request for the node's identity, and the call.
 func (p *Pace) CallTimeout() time.Duration {
 	if p == nil {
 		return StatusTimeout

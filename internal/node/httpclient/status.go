@@ -84,7 +84,8 @@ func fetchStatus(ctx context.Context, url string, c Credentials) (*api.Status, e
 	}
 	if reply.StatusCode != http.StatusOK {
 		var problem struct{ Code string }
-		_ = json.NewDecoder(io.LimitReader(reply.Body, 1<<20)).Decode(&problem) // it may be a proxy's
+		// A decoding error is ignored, because the response may come from a proxy.
+		_ = json.NewDecoder(io.LimitReader(reply.Body, 1<<20)).Decode(&problem)
 		switch problem.Code {
 		case "tls_required":
 			return nil, errRequiresTLS

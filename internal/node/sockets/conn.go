@@ -81,8 +81,9 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return c.finish("write", &c.out, c.raw.Write(c.write))
 }
 
-// TryWrite writes as much of b as the socket takes at once, whatever the deadline, and returns the
-// number of bytes. It reports no error: a Write of the rest gets that.
+// TryWrite writes as much of b as the socket accepts without blocking, regardless of the deadline,
+// and returns the number of bytes written. It returns no error: a later Write of the remaining
+// bytes reports it.
 func (c *Conn) TryWrite(b []byte) int {
 	c.out = transfer{buf: b}
 	c.raw.Control(c.tryWrite)

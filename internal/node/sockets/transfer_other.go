@@ -4,7 +4,8 @@ package sockets
 
 import "syscall"
 
-// These are ordinary system calls, which the race detector also needs to see.
+// These functions use ordinary system calls in place of raw ones. Builds with the race detector use
+// them on Linux too, because the detector needs to see the calls.
 
 func receive(fd uintptr, b []byte) (int, syscall.Errno) { return result(syscall.Read(int(fd), b)) }
 
