@@ -15,7 +15,7 @@ type Attempt struct {
 	ticket       replica.Ticket
 	deadline     uint64   // in ms on the node's clock
 	done         bell     // wakes Submit when the attempt has its result
-	doneOwner    *Node    // the node that has made done
+	doneOwner    *Node    // the node that created the channel done
 	nextFinished *Attempt // links the list pending.finished
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead

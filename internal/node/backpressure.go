@@ -8,10 +8,12 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
-// maxWriteDelay bounds the delay of a write, and so does a quarter of its timeout.
+// maxWriteDelay is the longest time for which backpressure delays a write. The delay is also
+// limited to a quarter of the write's timeout.
 const maxWriteDelay = time.Second
 
-// backpressure delays writes before the log; see host.Snapshots.ShouldDelayWrites.
+// backpressure delays writes before they enter the log, while memory is short and the log grows too
+// fast for the snapshot that is being saved; see host.Snapshots.ShouldDelayWrites.
 type backpressure struct {
 	released      atomic.Pointer[chan struct{}] // nil while writes are not delayed
 	delaysEntries atomic.Bool                   // host.Snapshots.ShouldDelayEntries
@@ -29,7 +31,8 @@ func (b *backpressure) update(s *host.Snapshots) {
 	}
 }
 
-// wait returns when an attempt may go on.
+// wait blocks while writes are delayed, until ctx ends or for maxWriteDelay at most. It returns at
+// once unless a is a non-blocking write for the state machine.
 func (b *backpressure) wait(ctx context.Context, a *Attempt) {
 	released := b.released.Load()
 	if released == nil || a.Read != nil || a.Wait != nil || !a.Request.Kind.IsForMachine() {

@@ -35,7 +35,8 @@ func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 	return full, err
 }
 
-// freeze delivers the backup before it freezes the state, which may take a program any time.
+// freeze freezes the applied state for a full backup. It calls deliver first, with a futureState,
+// because a program may take arbitrarily long to freeze its state.
 func (a *applier) freeze(deliver func(*backup.Full)) {
 	n, at, now := a.node, a.State.Point(), time.Now()
 	state := &futureState{frozen: make(chan io.WriterTo, 1), stopped: n.ctx.Done()}
@@ -60,11 +61,13 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 	state.frozen <- watchedState{frozen, a}
 }
 
-// minFreeForSpool is the disk space that a spool leaves free, besides that for two snapshots.
+// minFreeForSpool is the disk space that a spool leaves free, in addition to the space for two
+// snapshots.
 const minFreeForSpool = 512 << 20
 
-// Spool wraps a state that the node has just frozen, so that a slow reader holds disk space in
-// place of memory that is short. The result can be written once; see backup.Spool.
+// Spool wraps a state that the node has just frozen. If memory is short, the wrapper spills the
+// state to a temporary file, so that a slow reader costs disk space instead of memory. The result
+// can be written once; see backup.Spool.
 func (n *Node) Spool(frozen io.WriterTo) io.WriterTo {
 	m := n.joined()
 	if m == nil {
@@ -96,10 +99,11 @@ func (s *futureState) WriteTo(to io.Writer) (int64, error) {
 	return state.WriteTo(to)
 }
 
-// Discard serves statemachine.Discard.
+// Discard releases the state once it is frozen, without waiting. statemachine.Discard calls it.
 func (s *futureState) Discard() { go func() { statemachine.Discard(s.take()) }() }
 
-// take waits for the state. It returns nil if that is taken already, or if the node stops first.
+// take waits for the frozen state, and returns it. It returns nil if an earlier call has taken the
+// state, or if the node stops first.
 func (s *futureState) take() io.WriterTo {
 	if s.isTaken.Swap(true) {
 		return nil
@@ -115,7 +119,8 @@ func (s *futureState) take() io.WriterTo {
 	return <-s.frozen
 }
 
-// startBackupQueue passes what the node has loaded to its continuous backup, if it has one.
+// startBackupQueue starts the queue of the node's continuous backup, if it has one, at the position
+// of the snapshot and the log that the node has loaded.
 func (n *member) startBackupQueue(cluster string, loaded raft.Restored) {
 	base := loaded.Snapshot
 	n.config.BackupQueue.Start(backup.Start{

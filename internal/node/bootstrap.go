@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// conflictGrace is how long Bootstrap keeps its list on show after it has found a conflict. The
-	// other founders find the same conflict meanwhile, and their calls fail with it too.
+	// conflictGrace is how long Bootstrap keeps proposing its list of addresses after it has found a
+	// conflict. The other founders find the same conflict meanwhile, and their calls fail with it too.
 	conflictGrace = 2 * time.Second
 
 	bootstrapPollEvery = 20 * time.Millisecond
@@ -37,7 +37,8 @@ func (n *Node) Bootstrap(ctx context.Context, addresses []string) (err error) {
 	return n.awaitFounding(ctx)
 }
 
-// awaitOtherBootstrap waits for the end of another call of Bootstrap, and takes its place.
+// awaitOtherBootstrap waits until a concurrent call of Bootstrap has ended, and then acquires
+// n.bootstrapping. It fails if ctx ends first.
 func (n *Node) awaitOtherBootstrap(ctx context.Context) error {
 	select {
 	case n.bootstrapping <- struct{}{}:
@@ -89,8 +90,8 @@ func (n *Node) obstacle() (text string) {
 	return text
 }
 
-// HasDial reports whether the program opens the connections to the peers, so that a peer address
-// may be any string.
+// HasDial reports whether the program has set Config.Dial, and so opens the connections to the
+// peers itself. A peer address may then be any string.
 func (n *Node) HasDial() bool { return n.config.Dial != nil }
 
 // IsMember reports whether the node belongs to a cluster, or has been removed from one.

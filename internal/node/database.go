@@ -17,9 +17,11 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// This file has what a node does about the program's database, if its machine is external.
+// A program with an external state machine keeps its state in its own database. This file checks
+// that database against the node's log, and records its faults.
 
-// A node leaves a part of its disk to the database, within these bounds.
+// A node leaves 1/headroomShare of its disk's capacity free for the database, but at least
+// headroomMin and at most headroomMax bytes.
 const (
 	headroomShare            = 32
 	headroomMin, headroomMax = 32 << 20, 1 << 30
@@ -33,8 +35,9 @@ func (c *Config) headroom() int64 {
 	return min(max(disk.Capacity(c.Dir)/headroomShare, headroomMin), headroomMax)
 }
 
-// refuseDiverged fails if the program starts again with a database that was found to differ.
-// Otherwise the node would serve from it until the next comparison, after every restart.
+// refuseDiverged returns an error if the program restarts with a database that an earlier run
+// recorded as diverged. Otherwise, after every restart, the node would serve from that database
+// until the nodes next compare their states.
 func (n *member) refuseDiverged(machine statemachine.External) error {
 	fault := storage.ReadDatabaseFault(n.dir)
 	if fault.Kind != storage.DatabaseDiverged || !machine.OwnsPosition() {
@@ -52,7 +55,8 @@ func (n *member) recordDiverged(err error) error {
 	return n.adviseDiverged(err)
 }
 
-// changedReply is the first cause to rule out if a node with a loop has diverged.
+// changedReply describes the first cause to rule out when a node has diverged whose program applies
+// commands in its own loop over Log.Committed.
 const changedReply = "A release of the program may have changed a reply, even only its wording " +
 	"(docs/guides/service-upgrades.md#a-program-with-a-log)"
 
@@ -63,9 +67,9 @@ func (n *member) adviseDiverged(err error) error {
 		filepath.Join(n.config.Dir, storage.DatabaseFaultName))
 }
 
-// recordNotRestored returns err, with advice if it means that the program has left a snapshot
-// unread. It records that, because the database has the snapshot's position, and would pass at a
-// restart.
+// recordNotRestored returns err. If err means that the program has left a snapshot unread, it adds
+// advice, and records the fault in the data directory. The record is needed because the database
+// has the snapshot's position, and so would pass the checks at a restart.
 func (n *member) recordNotRestored(err error) error {
 	if !errors.Is(err, statemachine.ErrNotRestored) {
 		return err
@@ -80,8 +84,9 @@ func (n *member) adviseNotRestored(err error) error {
 		err, filepath.Join(n.config.Dir, storage.DatabaseFaultName))
 }
 
-// recordDatabase records what is wrong with the database, or that nothing is. The node does the
-// same with and without the record, so a failure is only logged.
+// recordDatabase stores the database's fault in the data directory; the zero fault means that the
+// database is sound. The running node does not depend on the record, so a failure to write it is
+// only logged.
 func (n *member) recordDatabase(fault storage.DatabaseFault) {
 	if fault == storage.ReadDatabaseFault(n.dir) {
 		return
@@ -92,8 +97,9 @@ func (n *member) recordDatabase(fault storage.DatabaseFault) {
 	}
 }
 
-// precheckDatabase calls checkLoadedLog before the directory counts this start. Otherwise the peers
-// would remember the starts of an older copy, and then take the right directory for the older one.
+// precheckDatabase calls checkLoadedLog before the data directory's boot count is incremented.
+// Otherwise, if the directory is an outdated copy, the peers would store the boots of that copy,
+// and would later mistake the correct directory for the outdated one.
 func (n *Node) precheckDatabase(id storage.Identity, loaded storage.Restored) error {
 	if !n.config.HasPosition {
 		return nil
@@ -131,9 +137,10 @@ func (n *Node) checkLoadedLog(
 	return n.checkLog(machine, src, "")
 }
 
-// checkLog fails if the database has commands that a log lacks. A node applies only entries that
-// are durable in its own log, so that log has lost entries. The machine would take new commands for
-// the ones that the database has, or erase the database.
+// checkLog returns an error if the database has applied commands that log lacks. A node applies
+// only entries that are durable in its own log, so such a log has lost entries. If the node ran
+// with it, the machine would mistake new commands for commands that the database already has, or
+// erase the database.
 func (n *Node) checkLog(
 	machine statemachine.External, log storage.Source, recovered string,
 ) error {
@@ -158,8 +165,9 @@ func (n *Node) checkRestoredLog(machine statemachine.External, src storage.Sourc
 	return n.checkLog(machine, src, "")
 }
 
-// checkReplayed refuses a database that has commands after the end of the restored data. It keeps
-// one after a recovery, whose log may have lost acknowledged commands.
+// checkReplayed returns an error if the database has commands after op, the end of the restored
+// data. After a recovery it only logs a warning, because a recovered log may have lost acknowledged
+// commands.
 func (n *member) checkReplayed(machine statemachine.External, op uint64) error {
 	if machine == nil || machine.Op() <= op {
 		return nil

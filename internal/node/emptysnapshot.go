@@ -8,17 +8,18 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
-// A loop that writes nothing to Entry.Save has an empty state, or has made a mistake. After a
-// mistake the log is the only copy of the state, so the node warns, and postpones its snapshot. But
-// a correct loop must keep working, so the node saves the empty state before the log would make it
-// refuse a write (host.Snapshots.MustCompact).
+// If a program's loop over Log.Committed writes nothing to Entry.Save, either its state is empty or
+// the program has a bug. With a bug, the log is the only copy of the state, so the node warns, and
+// postpones its snapshot. But a correct program must keep working, so the node saves the empty
+// state before the growing log would make it refuse a write (host.Snapshots.MustCompact).
 
-// savedNothing is statemachine.Traits.SavedNothing, for any machine.
+// savedNothing calls statemachine.Traits.SavedNothing. It returns false for a machine without that
+// trait.
 func (a *applier) savedNothing() bool {
 	return a.traits.SavedNothing != nil && a.traits.SavedNothing()
 }
 
-// addEmptySnapshotWarning adds the warning about a Save without bytes, until a Save gets some.
+// addEmptySnapshotWarning adds a warning to s if the program wrote no bytes to its last Entry.Save.
 func (a *applier) addEmptySnapshotWarning(s *api.Status) {
 	if a.savedNothing() {
 		s.Warn(warning.EmptySnapshot, "the loop over Log.Committed wrote nothing to Entry.Save, "+
@@ -29,8 +30,8 @@ func (a *applier) addEmptySnapshotWarning(s *api.Status) {
 	}
 }
 
-// postponeEmpty decides about the snapshot at an index, which has begun and got no bytes. It
-// returns false if the node must save it all the same.
+// postponeEmpty postpones the snapshot at index, for which the program has written no bytes. It
+// returns false if the node must compact its log, and so must save the empty snapshot after all.
 func (a *applier) postponeEmpty(index uint64, space host.DiskSpace) (isPostponed bool) {
 	a.emptyIndex.Store(index)
 	a.encoder.failure.Store(nil)
@@ -43,19 +44,20 @@ func (a *applier) postponeEmpty(index uint64, space host.DiskSpace) (isPostponed
 	return isPostponed
 }
 
-// postpone has the program asked for its state again after a backoff.
+// postpone schedules another attempt at the snapshot after a backoff.
 func (a *applier) postpone(s *host.Snapshots) {
 	a.snapshotRetry.Reset(time.Duration(s.Postpone(a.node.now())+1) * time.Millisecond)
 }
 
-// canDropLog reports whether the log after the snapshot at an index is kept only as a precaution.
-// The node drops that log when memory is short, so it is no reason to refuse a write meanwhile.
+// canDropLog reports whether the log after the snapshot at snapshotIndex is kept only as a
+// precaution, because the program has saved an empty state. The node drops that log when memory is
+// short, so its size is not a reason to refuse writes.
 func (a *applier) canDropLog(snapshotIndex uint64) bool {
 	emptyIndex := a.emptyIndex.Load()
 	return emptyIndex > 0 && emptyIndex >= snapshotIndex && !a.keepsLog()
 }
 
-// logEmpty logs that the state at an index counts as empty in a snapshot or a backup.
+// logEmpty logs that the state at index is saved as empty. use is "snapshot" or "backup".
 func (a *applier) logEmpty(use string, index uint64) {
 	a.node.config.Logger.Warn("the state counts as empty in this "+use+", because the loop over "+
 		"Log.Committed wrote nothing to Entry.Save. Save at least one byte", "index", index)

@@ -48,8 +48,8 @@ func (a *applier) keepsLog() bool {
 	return a.traits.External == nil && a.encoder.failure.Load() != nil
 }
 
-// recordEncoderError raises the warning if err comes from the program's encoder, which has run
-// since began, and reports whether it does.
+// recordEncoderError reports whether err comes from the program's encoder, and if so raises the
+// warning. began is the time at which the encoder started.
 func (a *applier) recordEncoderError(err error, began time.Time) bool {
 	failed, ok := errors.AsType[*statemachine.EncoderError](err)
 	if !ok {
@@ -69,20 +69,23 @@ func (a *applier) recordEncoderError(err error, began time.Time) bool {
 	return true
 }
 
-// retrySnapshot has a snapshot saved after a backoff, also if no entry is applied meanwhile.
+// retrySnapshot schedules another attempt at the snapshot after a backoff. A timer wakes the
+// applier for it, even if no entry is applied meanwhile. tookMs is the duration of the failed
+// attempt.
 func (a *applier) retrySnapshot(tookMs uint64) {
 	a.snapshots.with(func(s *host.Snapshots) {
 		a.snapshotRetry.Reset(time.Duration(s.RetryLater(a.node.now(), tookMs)+1) * time.Millisecond)
 	})
 }
 
-// watchedState is a whole state for a backup or a peer. Writing it updates the encoder's warning.
+// watchedState wraps a frozen state that is written for a backup or a peer. Its WriteTo updates the
+// warning about the program's encoder.
 type watchedState struct {
 	content io.WriterTo
 	applier *applier
 }
 
-// Discard serves statemachine.Discard.
+// Discard releases the wrapped state. statemachine.Discard calls it.
 func (s watchedState) Discard() { statemachine.Discard(s.content) }
 
 func (s watchedState) WriteTo(to io.Writer) (int64, error) {

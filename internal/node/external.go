@@ -24,7 +24,9 @@ func (n *member) asDamage(err error, meta raft.SnapshotMeta) error {
 	return &disk.DamageError{File: snapshot.FileName(meta), Detail: cause}
 }
 
-// mergeEntries joins consecutive effects, so that an external machine commits once for all of them.
+// mergeEntries moves the entries to apply of consecutive effects into the last of those effects, so
+// that an external machine commits once for all of them. It does not merge across a query or a
+// restore.
 func mergeEntries(queue []host.Effects) {
 	for i := 1; i < len(queue); i++ {
 		if before, fx := &queue[i-1], &queue[i]; len(before.Queries) == 0 && fx.Restore == nil {
@@ -34,8 +36,9 @@ func mergeEntries(queue []host.Effects) {
 	}
 }
 
-// withWholeState calls freeze on the applier, once the machine's data is that of the applied state.
-// It returns as soon as freeze has called deliver.
+// withWholeState calls freeze on the applier, and returns the value that freeze passes to deliver,
+// as soon as it is passed. If an external machine's database is ahead of the applied state, as it
+// may be after a restart, withWholeState first waits for the applier to catch up.
 func withWholeState[T any](ctx context.Context, m *member, freeze func(deliver func(T))) (
 	frozen T, err error,
 ) {
@@ -69,7 +72,8 @@ func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing
 		err     error
 	}
 	n := s.node
-	// The view stays unwritten if ctx ends while it is taken, or if the file cannot be created.
+	// The frozen state is never written if ctx ends while it is being frozen, or if the file cannot be
+	// created. So it is discarded when export returns, which has no effect once it was written.
 	returned := make(chan struct{})
 	defer close(returned)
 	f, err := withWholeState(ctx, n, func(deliver func(frozen)) {

@@ -6,7 +6,7 @@ import "time"
 // tick at which the writer and the applier have no work, because their watchdogs count ticks. So a
 // busy node never moves its timer. Three things end the idle state:
 //
-//   - A turn leaves the host with work. Every turn sets the timer anew.
+//   - A loop turn leaves the host with work. Every turn schedules the timer again.
 //   - A role becomes due (roles.request).
 //   - A handshake changes the membership, which the host reads at each tick.
 //
@@ -17,8 +17,8 @@ import "time"
 // also makes the monitor thread of Go's runtime poll at its highest rate, which slows the burst.
 const idleAfter = time.Second
 
-// scheduleTick sets the timer for the next tick at the end of a turn. It reports whether the node
-// is idle.
+// scheduleTick sets the timer for the next tick. It is called at the end of a loop turn, and
+// reports whether the node is idle.
 func (n *member) scheduleTick(now time.Duration) (idle bool) {
 	skip, until := 0, uint64(0)
 	if n.roles.idle.Load() {
@@ -31,14 +31,14 @@ func (n *member) scheduleTick(now time.Duration) (idle bool) {
 	return skip > 0
 }
 
-// resumeTicks ends the idle state from outside a turn, so that the next tick is on time.
+// resumeTicks ends the idle state from outside a loop turn, so that the next tick is on time.
 func (n *Node) resumeTicks() {
 	if m := n.joined(); m != nil && m.roles.idle.Swap(false) {
 		m.inbox.wake.ring()
 	}
 }
 
-// startRole marks a role as due from outside a turn, and wakes a worker for it.
+// startRole marks a role as due from outside a loop turn, and wakes a worker for it.
 func (n *member) startRole(r *role) {
 	if wasIdle := n.roles.request(r); wasIdle {
 		n.inbox.wake.ring()

@@ -4,13 +4,14 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Leadership is who leads, as far as this node knows.
+// Leadership identifies the current leader, as far as this node knows it.
 type Leadership struct {
 	Leader, Term uint64 // both are 0 if no leader is known
 
-	// Token is not 0 if this node leads, and has applied all entries of earlier terms. It is then the
-	// sum of the term and of an op in that term. A later leader has a higher term and no lower op, and
-	// a restored cluster raises its op by much more than its term may have fallen behind.
+	// Token is a fencing token. It is nonzero if this node leads, and has applied all entries of
+	// earlier terms. It is then the sum of the term and of an op (the number of an executed request)
+	// in that term. So tokens increase: a later leader has a higher term, and its op is not lower. A
+	// restored cluster may have a lower term, but it raises its op by much more than the difference.
 	Token uint64
 }
 
@@ -20,13 +21,15 @@ type leadership struct {
 	changed chan struct{}
 }
 
-// Leadership returns who leads, and a channel that is closed when that has changed.
+// Leadership returns the current leadership, and a channel that is closed when it changes.
 func (n *Node) Leadership() (Leadership, <-chan struct{}) {
 	l := n.leadership.Load()
 	return l.Leadership, l.changed
 }
 
-// observeLeadership is called by the loop.
+// observeLeadership updates the node's Leadership from the Raft status s, and notifies the waiters
+// if it has changed. A leader's token, once set, does not change within its term. The loop calls
+// observeLeadership.
 func (n *member) observeLeadership(s *raft.Status) {
 	var now Leadership
 	if s.Leader != 0 && n.ctx.Err() == nil {

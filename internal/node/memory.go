@@ -9,13 +9,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 )
 
-// memory is what a node knows of its heap and the size of its data.
+// memory holds the node's latest measurements of its heap and of the size of its data.
 type memory struct {
 	heap  health.Heap
 	gauge host.Gauge // used only if the machine does not count its own bytes
 }
 
-// SetHeap tells the node how much of its memory is in use. Call it periodically. It returns the
+// SetHeap records how much of the node's memory is in use. Call it periodically. It returns the
 // size at which the heap is full, or 0 if that is not known.
 func (n *Node) SetHeap(heap health.Heap) (maxLive int64) {
 	m := n.joined()
@@ -40,7 +40,7 @@ func (n *Node) AtQuota() bool {
 	if m == nil {
 		return false
 	}
-	at := m.point.Load() // every write asks, so the state is not copied, and no lock is taken
+	at := m.point.Load() // every write calls AtQuota, so avoid a lock and a copy of the state
 	return at.Settings.AtQuota(max(at.DataBytes, m.measuredBytes.Load()))
 }
 
@@ -69,7 +69,7 @@ func (n *member) applied() (at health.State, heap health.Heap) {
 	return at, heap
 }
 
-// checkMemory tells the loop whether the heap is full.
+// checkMemory determines whether the heap is full, and reports a change to the loop.
 func (n *member) checkMemory() {
 	n.space.with(func(s *host.DiskSpace) {
 		at, heap := n.applied() // under the lock, so that the later of two concurrent calls wins
@@ -80,8 +80,9 @@ func (n *member) checkMemory() {
 	})
 }
 
-// reportSpace tells the loop for which requests the node has space. A full heap counts as a disk
-// that is low on space. The caller holds n.space.
+// reportSpace sends the loop the node's level of free space, which determines the requests that it
+// accepts. A full heap counts as low disk space, and missing files count as no space. The caller
+// holds n.space.
 func (n *member) reportSpace(disk *host.DiskSpace) {
 	left := disk.Left()
 	if n.heapFull {
@@ -93,7 +94,9 @@ func (n *member) reportSpace(disk *host.DiskSpace) {
 	n.inbox.put(func(p *host.Events) { p.Space = left })
 }
 
-// measureIfDue measures a state that does not count its own bytes, beside the applier.
+// measureIfDue updates the size of the state, if that is due and the machine does not count its own
+// bytes. A measurement freezes the state, and counts its bytes on another goroutine while the
+// applier continues.
 func (a *applier) measureIfDue() {
 	if a.traits.Quota.Measure == nil {
 		return

@@ -13,19 +13,21 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// Writes to a deleted file succeed, so a node must look for its files. While any is missing, the
-// node reports that it has no space. It then refuses writes, hands its leadership over and is not
-// available, but it votes and serves reads and backups: its memory may hold the last copy.
+// Writes to a deleted file succeed, so a node must check that its files still exist. While any is
+// missing, the node reports that it has no space. It then refuses writes, hands its leadership over
+// and counts as unavailable. But it still votes, and serves reads and backups, because its memory
+// may hold the last copy of the data.
 
 // fileCheckInterval is how often a node looks for its files. A check takes about 20 system calls.
 const fileCheckInterval = 5 * time.Second
 
-// missingFiles is the result of a check that has failed.
+// missingFiles describes the problem that checkFiles has found, and its remedy.
 type missingFiles struct {
 	cause      string
 	remedy     string
 	canRewrite bool
-	hasData    bool // only a new snapshot can replace them
+	// hasData is set if a snapshot or a segment is missing. Only a new snapshot can replace those.
+	hasData bool
 }
 
 func (m *missingFiles) reason() string {
@@ -37,7 +39,8 @@ func (m *missingFiles) warning() string {
 		"restart, with the command `backup FILE`. " + m.remedy
 }
 
-// watchFiles checks the files regularly. It leaves the rewrite to scrub, which may wait for long.
+// watchFiles calls checkFiles at each fileCheckInterval. It leaves the rewrite of missing files to
+// the goroutine of scrub, because a rewrite may take long.
 func (n *member) watchFiles() {
 	if n.owned == nil {
 		return
@@ -85,7 +88,8 @@ func (n *member) findMissing() *missingFiles {
 	if owner == storage.ErrOtherData {
 		n.owned.SetHasOtherData(true)
 		if !n.owned.IsDisplaced() {
-			return n.describeDirectory(owner) // and the other node's lock stays free
+			// Return before Reclaim, which would take the other node's lock.
+			return n.describeDirectory(owner)
 		}
 	}
 	err := n.owned.Reclaim(func(dir disk.Dir) error {
@@ -152,8 +156,9 @@ func (n *member) describeFiles(names []string) *missingFiles {
 	return m
 }
 
-// A program with its state on disk may have its database in or near the data directory. A snapshot
-// only refers to that database, so a rewrite without it would not make the node fit for a restart.
+// errProgramFiles is the reason for not rewriting the files of a node whose program keeps its state
+// on disk. The database may be in or near the data directory, and a snapshot only refers to it. So
+// if the database is gone too, the node could not restart from the rewritten files.
 var errProgramFiles = errors.New("the program's database may be gone too")
 
 // listProgramFiles returns the names in the data directory that may be the program's database.
@@ -161,7 +166,8 @@ func (n *Node) listProgramFiles() (names []string) {
 	if !n.config.HasDatabase {
 		return nil
 	}
-	entries, _ := os.ReadDir(n.config.Dir) // the start has just listed it
+	// The error is ignored, because the node has just listed the directory during its start.
+	entries, _ := os.ReadDir(n.config.Dir)
 	for _, e := range entries {
 		if !storage.IsNodeFile(e.Name()) && e.Name() != "lost+found" {
 			names = append(names, e.Name())
@@ -170,7 +176,8 @@ func (n *Node) listProgramFiles() (names []string) {
 	return names
 }
 
-// hasLostProgramFiles reports whether all of them are gone. A database deletes some files itself.
+// hasLostProgramFiles reports whether all files in n.programFiles are gone. The loss of only some
+// does not count, because a database deletes some of its files itself.
 func (n *member) hasLostProgramFiles() bool {
 	for _, name := range n.programFiles {
 		if _, err := os.Lstat(filepath.Join(n.owned.Path(), name)); !errors.Is(err, fs.ErrNotExist) {

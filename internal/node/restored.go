@@ -13,8 +13,9 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// checkRestored refuses to start on a restored directory that this node could not form a cluster
-// with. It runs before the node writes to the directory, and before a peer can count on it.
+// checkRestored returns an error if the directory holds restored data with which this node could
+// not form a cluster. It runs before the node writes to the directory, and before a peer can depend
+// on the node.
 func (n *Node) checkRestored() error {
 	c := &n.config
 	id, err := storage.LoadIdentity(n.dir)
@@ -41,8 +42,8 @@ func (n *Node) checkRestored() error {
 	return nil
 }
 
-// replayRestored applies the directory's restored data to the state, if the log does not include it
-// yet, and returns what the log holds then.
+// replayRestored applies the directory's restored data to state, if the log does not include that
+// data yet. It returns the log's content after the replay.
 func (n *member) replayRestored(
 	id storage.Identity, log raft.Restored, state *statemachine.State,
 	machine statemachine.External,
@@ -94,8 +95,8 @@ func (n *Node) untilClosed(src storage.Source) storage.Source {
 	return src
 }
 
-// recordService writes the application's name into a directory that lacks it, or has no data yet.
-// Only a later restore needs the name, so a full disk is no reason to stop.
+// recordService writes the service's name into the data directory, if the directory has no name or
+// no data yet. Only a later restore needs the name, so it ignores the error of a full disk.
 func (n *Node) recordService(log raft.Restored) error {
 	name, known := n.config.Service, storage.ReadService(n.dir)
 	empty := log.Snapshot.LastIncludedIndex == 0 && len(log.Entries) == 0

@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// Waking a goroutine often wakes a thread, which costs more than a small entry does. So writing the
-// log and applying entries are roles, which any goroutine may take if they are free. Two workers
-// take whatever is due, so a role that blocks never keeps the other from running. The goroutine
-// that has read a peer's message also takes a role, if that has been quick (docs/adr/0025).
+// Waking a goroutine often wakes a thread, which costs more than processing a small entry. So
+// writing the log and applying entries are roles, which any goroutine may take if they are free.
+// Two workers take the roles that are due, so a role that blocks never keeps the other from
+// running. The goroutine that has read a peer's message also takes a role, if that role's last step
+// was quick (docs/adr/0025).
 
-// quickStep is the longest step after which a role still counts as quick. Beside a slower step, the
-// cost of a wake-up does not matter.
+// quickStep is the duration below which a role's step counts as quick. Compared with a slower step,
+// the cost of waking a worker does not matter.
 const quickStep = time.Millisecond
 
 // role is work that one goroutine does at a time. roles.mu guards all fields but step.
@@ -24,7 +25,7 @@ type role struct {
 	due       bool // work was queued since the last step began
 	announced bool // a worker was woken for it
 	running   bool
-	quick     bool // the last step was
+	quick     bool // the last step took less than quickStep
 }
 
 func (r *role) waits() bool { return r.due && !r.running }
@@ -35,9 +36,10 @@ func (r *role) hasWork() bool { return r.due || r.running }
 type roles struct {
 	mu              sync.Mutex
 	writer, applier role
-	applyFirst      bool          // clients wait at this node, and replies come from the applier
-	wake            chan struct{} // holds an element for each worker to wake
-	lastStep        time.Time     // when the last finished step began
+	// applyFirst gives the applier priority, because clients of this node are waiting for its replies.
+	applyFirst bool
+	wake       chan struct{} // holds an element for each worker to wake
+	lastStep   time.Time     // when the last finished step began
 
 	idle atomic.Bool // the node may skip ticks (idle.go); it becomes true only under mu
 }
@@ -45,8 +47,8 @@ type roles struct {
 // workerCount is the number of workers: one for each role.
 const workerCount = 2
 
-// request marks a role as due. It is for a turn of the loop, which member.advance follows up.
-// It reports whether that has ended the node's idle state.
+// request marks a role as due, and reports whether that has ended the node's idle state. It wakes
+// no worker: after a loop turn member.advance does that, and outside a turn member.startRole does.
 func (s *roles) request(r *role) (wasIdle bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +56,8 @@ func (s *roles) request(r *role) (wasIdle bool) {
 	return s.idle.Swap(false)
 }
 
-// checkIdle sets idle if no role has work, or has had any within idleAfter.
+// checkIdle sets idle if neither role has work, and the last step began at least idleAfter ago.
+// Otherwise it clears idle.
 func (s *roles) checkIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +71,7 @@ func (s *roles) setApplyFirst(first bool) {
 	s.applyFirst = first
 }
 
-// announce wakes a worker for each role that waits.
+// announce wakes a worker for each role that is due and not running.
 func (s *roles) announce() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +79,8 @@ func (s *roles) announce() {
 	s.wakeFor(&s.applier)
 }
 
-// wakeFor wakes a worker for r, if it waits. The caller holds mu.
+// wakeFor wakes a worker for r, if r is due and not running, and no worker was woken for it yet.
+// The caller holds mu.
 func (s *roles) wakeFor(r *role) {
 	if r.waits() && !r.announced {
 		r.announced = true
@@ -84,9 +88,12 @@ func (s *roles) wakeFor(r *role) {
 	}
 }
 
-// take returns a role that waits and that the caller may take, or nil. The caller must pass it to
-// run, and then call take or announce. The other role is left for then only if the caller may take
-// it too, and the first is quick. Otherwise take wakes a worker for it.
+// take claims and returns a role r that is due and not running, and for which may(r) is true. It
+// returns nil if there is none. The caller must pass the role to run, and then call take or
+// announce.
+//
+// If the other role is due too, take leaves it for that next call only if may(other) is true, and
+// the returned role is quick. Otherwise take wakes a worker for it.
 func (s *roles) take(may func(*role) bool) *role {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +130,8 @@ func anyRole(*role) bool { return true }
 
 func quickAndLendable(r *role) bool { return r.quick && r.lendable }
 
-// share is the work that a goroutine does itself, besides turns of the loop.
+// share limits which steps, and how many, a goroutine runs itself when it calls member.advance. It
+// does not limit loop turns, which every caller runs.
 type share struct {
 	maxSteps int
 	may      func(*role) bool // reports whether it may take a role
@@ -151,8 +159,9 @@ func (n *member) advance(s share) {
 	}
 }
 
-// runRole does one step of a role, whose result advance must then pass to the loop. It reports
-// false if no role waits that the caller may take, or if the node has stopped.
+// runRole runs one step of a role r that is due, and for which may(r) is true. The caller must then
+// pass the step's result to the loop, as advance does. runRole returns false if there is no such
+// role, or if the node has stopped.
 func (n *member) runRole(may func(*role) bool) bool {
 	r := n.roles.take(may)
 	if r == nil || n.ctx.Err() != nil {
@@ -162,7 +171,8 @@ func (n *member) runRole(may func(*role) bool) bool {
 	return true
 }
 
-// work is a worker's goroutine. It is woken for a role, so it begins with a step and not a turn.
+// work runs a worker until the node stops. A worker is woken for a role, so it begins with that
+// role's step, and not with a loop turn.
 func (n *member) work() {
 	for {
 		select {
@@ -176,9 +186,9 @@ func (n *member) work() {
 	}
 }
 
-// borrow is called by a connection's goroutine after it has delivered a peer's messages. It does
-// the work that they cause, up to one step for each role. If a step hangs, the loop's tick has the
-// transport continue on another goroutine, so heartbeats are still read.
+// borrow uses a connection's goroutine for the work that a peer's messages have caused, up to one
+// step for each role. The goroutine calls it after it has delivered the messages. If a step hangs,
+// the loop's tick makes the transport continue on another goroutine, so heartbeats are still read.
 func (n *Node) borrow() {
 	if m := n.joined(); m != nil {
 		m.advance(quickSteps)

@@ -15,8 +15,8 @@ const (
 	// scrubBytesPerSecond paces a scrub, so that the log's writes do not queue behind its reads.
 	scrubBytesPerSecond = 32 << 20
 
-	// scrubRetryDivisor: damage that remains is retried after this fraction of the interval, and
-	// then after twice as long each time.
+	// If damage remains after a scrub, the next scrub follows after Config.ScrubInterval divided by
+	// scrubRetryDivisor. That backoff doubles with each further failure.
 	scrubRetryDivisor = 1024
 
 	// rewriteTimeout bounds each wait of a rewrite, for the applier and for the snapshot.
@@ -27,9 +27,9 @@ const (
 	maxRewriteBackoff = 10 * time.Second
 )
 
-// scrub reads the node's files once per Config.ScrubInterval. A running node has forgotten nothing,
-// so it does not leave the cluster when it finds damage: it writes its files again from memory.
-// That needs no other node, and costs the cluster no voter.
+// scrub verifies the node's files once per Config.ScrubInterval. A running node still has its state
+// in memory, so it does not leave the cluster when it finds damage: it rewrites its files from
+// memory. That needs no other node, and costs the cluster no voter.
 func (n *member) scrub() {
 	interval := n.config.ScrubInterval
 	backoff := interval / scrubRetryDivisor
@@ -73,8 +73,8 @@ func (n *member) rewriteMissing() {
 	}
 }
 
-// tryRewrite does not stop the node after an error, because its memory may hold the last copy. If
-// the log itself has failed, its next use stops the node.
+// tryRewrite calls rewrite, and only logs an error. It does not stop the node, whose memory may
+// hold the last copy of the data. If the log itself has failed, its next use stops the node.
 func (n *member) tryRewrite() {
 	if err := n.rewrite(); err != nil {
 		n.config.Logger.Error("cannot rewrite the files of the data directory; will retry", "cause", err)
@@ -112,8 +112,9 @@ func (n *member) scrubOnce() (warning string) {
 		"not start again: check its disk", err)
 }
 
-// rewrite replaces the identity, the mark, the log and the snapshots. It may leave some of them, if
-// the disk is full or the end of the log is not committed in time.
+// rewrite replaces the identity file, the log with its mark file (wal.Mark), and the snapshots. It
+// may leave some old files in place, if the disk is full or the end of the log is not committed in
+// time.
 func (n *member) rewrite() error {
 	if space := n.diskSpace(); space.Full() {
 		return nil // a new segment would use up the log's reserve
@@ -197,7 +198,7 @@ func (d pacedDir) OpenRead(name string) (disk.File, error) {
 type pacedFile struct {
 	disk.File
 	node *member
-	owed time.Duration // for the reads since the last sleep
+	owed time.Duration // the sleep that is due for the reads since the last sleep
 }
 
 func (f *pacedFile) ReadAt(b []byte, off int64) (int, error) {

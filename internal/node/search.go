@@ -11,24 +11,25 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// inquiryTimeout is how long a node waits for a hint to say who is there.
+// inquiryTimeout is how long inquire waits for the node at an address to identify itself.
 const inquiryTimeout = 2 * time.Second
 
-// missed takes a dial that has failed, so that the membership searches for the peer.
+// missed reports a failed dial to the membership, which then searches for the peer.
 func (n *Node) missed(id raft.NodeID, address string, answer wire.Hello) {
 	n.withMembership(func(m *membership.Membership) { m.Missed(id, address, answer) })
 }
 
-// calledFrom takes a peer's source address. A program's own Dial may give addresses another
-// meaning.
+// calledFrom reports to the membership the address from which a peer has dialed this node. It does
+// nothing if the program has its own Dial, which may give addresses another meaning.
 func (n *Node) calledFrom(id raft.NodeID, address string) {
 	if n.config.Dial == nil {
 		n.withMembership(func(m *membership.Membership) { m.CalledFrom(id, address) })
 	}
 }
 
-// reached takes a dial that has succeeded. Peers are told the IP address, because a name may
-// resolve differently for them. Only a program's own Dial knows what its addresses mean.
+// reached reports a successful dial to the membership, which passes the address on to the peers. It
+// reports the remote IP address, because a name may resolve differently for them. If the program
+// has its own Dial, it reports address unchanged, because only that Dial can interpret it.
 func (n *Node) reached(id raft.NodeID, address string, remote net.Addr) {
 	if n.config.Dial == nil {
 		address = remote.String()
@@ -36,13 +37,14 @@ func (n *Node) reached(id raft.NodeID, address string, remote net.Addr) {
 	n.withMembership(func(m *membership.Membership) { m.Reached(id, address) })
 }
 
-// routes returns where this node reaches its peers.
+// routes returns the addresses at which this node reaches its peers, encoded for wire.Hello.Routes.
 func (n *Node) routes() (routes string) {
 	n.withMembership(func(m *membership.Membership) { routes = m.Routes() })
 	return routes
 }
 
-// inquire asks a hint who is there, after the inquiry's delay.
+// inquire waits for q's delay, dials q's address to find out which node listens there, and reports
+// the answer to the membership.
 func (n *Node) inquire(q search.Inquiry) {
 	select {
 	case <-time.After(time.Duration(q.AfterMs) * time.Millisecond):
@@ -50,7 +52,7 @@ func (n *Node) inquire(q search.Inquiry) {
 		return
 	}
 	timeout := inquiryTimeout
-	if n.config.Dial != nil { // its look-up cannot be timed apart
+	if n.config.Dial != nil { // the timeout must also cover that Dial's own name look-up
 		timeout += transport.SlowLookUp
 	}
 	answer, _, _ := n.peers.Identify(q.Address, timeout)

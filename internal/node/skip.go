@@ -17,8 +17,8 @@ var errNotRunning = errors.New("the node is not running")
 // returns when the delays, TTLs and leases that ended meanwhile have been applied. It is for tests.
 // In a larger cluster it has no effect, and returns the error of ctx.
 //
-// The loop calls approve right before the skip, with the log's last index, and no entry comes in
-// between. If approve returns false, so does SkipTime, without effect.
+// The loop calls approve with the log's last index right before the skip, and appends no entry
+// between the two. If approve returns false, SkipTime returns false and has no effect.
 func (n *Node) SkipTime(ctx context.Context, d time.Duration, approve func(lastIndex uint64) bool) (
 	skipped bool, err error,
 ) {
@@ -47,8 +47,8 @@ func (n *Node) SkipTime(ctx context.Context, d time.Duration, approve func(lastI
 	return true, m.awaitInLoop(ctx, func() bool { return m.replica.HasFollowed(skip) })
 }
 
-// awaitInLoop has the loop call a function until it returns true. It returns an error if ctx or the
-// loop ends first.
+// awaitInLoop repeatedly runs condition in the loop, until it returns true. It returns an error if
+// ctx or the loop ends first.
 func (n *member) awaitInLoop(ctx context.Context, condition func() bool) error {
 	results := make(chan bool, 1)
 	for ctx.Err() == nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// checkWait is how long a peer's handshake waits for the check of the data directory. A usual start
-// is done by then, and refuses no peer.
+// checkWait is how long a peer's handshake waits for the check of the data directory. A node
+// usually finishes the check within that time, and so refuses no peer while it starts.
 const checkWait = time.Second
 
 // newIdentity returns the identity that an empty directory gets.
@@ -22,7 +22,8 @@ func (n *Node) newIdentity() storage.Identity {
 	}
 }
 
-// takeStep carries out one step of a start or a repair, and returns what follows from it.
+// takeStep carries out one step of a start or a repair, reports its result to the membership, and
+// returns the membership's next effects.
 func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error) {
 	var then func(*membership.Membership)
 	var opened storage.Startup
@@ -44,7 +45,9 @@ func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error
 	case step.Finish:
 		return fx, storage.EndRepair(n.dir)
 	case errors.Is(step.Stop, membership.ErrWouldErase):
-		select { // the peers must finish their handshakes with this node, to stop for the same reason
+		// Wait for the peers to finish their handshakes with this node, so that they stop for the same
+		// reason.
+		select {
 		case <-time.After(checkWait / 4):
 		case <-n.ending:
 		}
@@ -58,7 +61,8 @@ func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error
 	return n.decide(then), nil
 }
 
-// decide calls f like withMembership, but leaves it to the caller to call enter.
+// decide calls f like withMembership, but returns the effects, which the caller must pass to enter.
+// If the node is closing, it does not call f.
 func (n *Node) decide(f func(*membership.Membership)) membership.Effects {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,8 +76,9 @@ func (n *Node) decide(f func(*membership.Membership)) membership.Effects {
 	return n.carryOut()
 }
 
-// quarantineAfter handles an error of openMember. Damage that the check did not see quarantines the
-// node, because it has not taken part yet. Any other error is returned.
+// quarantineAfter handles an error of openMember. If the error is damage that the check at the
+// start missed, and self-repair is on, it quarantines the node, which has not taken part in the
+// cluster yet. It returns any other error.
 func (n *Node) quarantineAfter(failure error) error {
 	if failure == nil || !n.config.SelfRepair {
 		return failure
@@ -86,7 +91,8 @@ func (n *Node) quarantineAfter(failure error) error {
 	return n.enter(n.decide(func(m *membership.Membership) { m.Checked(found) }))
 }
 
-// awaitDisk waits up to checkWait while the node refuses peers only because of a step on its disk.
+// awaitDisk delays a handshake, for up to checkWait, while the node would refuse the peer only
+// because an operation on its data directory is unfinished.
 func (n *Node) awaitDisk() {
 	timeout := time.After(checkWait)
 	for {
@@ -106,7 +112,8 @@ func (n *Node) awaitDisk() {
 	}
 }
 
-// wakeHandshakes makes the callers of awaitDisk look again. The caller holds mu.
+// wakeHandshakes wakes the callers of awaitDisk, so that they check their condition again. The
+// caller holds mu.
 func (n *Node) wakeHandshakes() {
 	close(n.diskDone)
 	n.diskDone = make(chan struct{})

@@ -6,8 +6,8 @@ import "time"
 // time.Ticker, it drops the ticks that a slow or paused process misses. It can also skip ticks,
 // which are then counted without waking the process (docs/adr/0037).
 //
-// Its times are durations since the start. A turn calls takeSkipped, takeDue if the timer has
-// fired, and then schedule. loop.mu guards it.
+// Its times are durations since the node's start. A loop turn calls takeSkipped, then takeDue if
+// the timer has fired, and then schedule. loop.mu guards the ticker.
 type ticker struct {
 	start  time.Time
 	period time.Duration
@@ -25,7 +25,7 @@ func newTicker(start time.Time, period time.Duration) ticker {
 	return t
 }
 
-// after returns the first tick after a time.
+// after returns the time of the first tick after at.
 func (t *ticker) after(at time.Duration) time.Duration { return at.Truncate(t.period) + t.period }
 
 // takeSkipped returns how many ticks have been skipped since the last call.
@@ -37,8 +37,8 @@ func (t *ticker) takeSkipped(now time.Duration) (ticks int) {
 	return ticks
 }
 
-// takeDue reports whether a tick is due. None is if another turn has moved the timer after it
-// fired.
+// takeDue reports whether a tick is due, and if so consumes it. No tick is due if another loop turn
+// has moved the timer since it fired.
 func (t *ticker) takeDue(now time.Duration) bool {
 	if now < t.wakeAt {
 		return false
@@ -47,7 +47,8 @@ func (t *ticker) takeDue(now time.Duration) bool {
 	return true
 }
 
-// schedule sets the timer. It skips up to so many ticks, but only those between now and untilMs.
+// schedule sets the timer for the next tick that must wake the loop. It skips up to skip ticks, but
+// only ticks that lie between now and untilMs.
 func (t *ticker) schedule(now time.Duration, skip int, untilMs uint64) {
 	at := t.next
 	for ; skip > 0 && now < at && ms(at) < untilMs; skip-- {

@@ -33,7 +33,7 @@ func (t *ticketTable) add(a *Attempt) {
 	t.slots[t.slotOf(a.ticket)] = a
 }
 
-// grow doubles the number of slots.
+// grow doubles the number of table slots.
 func (t *ticketTable) grow() {
 	old := *t
 	t.slots = make([]*Attempt, max(minSlots, 2*len(t.slots)))

@@ -7,11 +7,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// While a program's encoder fails, the node cannot compact its log, which fills the memory in the
-// end. Only a write can fix the state, so small writes go on for a bounded reserve.
+// While a program's encoder fails, the node cannot compact its log, which eventually fills the
+// memory. Only a write can fix the state, so the node keeps accepting small writes until they have
+// used up a bounded reserve of memory.
 
 const (
-	// maxReserveWrite is the size of the largest command that an unused reserve takes, in bytes.
+	// maxReserveWrite is the size in bytes of the largest command that is accepted while the reserve
+	// is unused.
 	maxReserveWrite = 4 << 10
 	// reserveWriteOverhead is about how much memory a write takes in the log besides its command.
 	reserveWriteOverhead = 256
@@ -19,11 +21,13 @@ const (
 	maxWriteReserve = 16 << 20
 )
 
-// writeReserve is the memory for such writes. Each snapshot that succeeds renews it.
+// writeReserve counts the memory that writes have taken from the reserve. Each successful snapshot
+// resets it.
 type writeReserve struct{ used atomic.Int64 }
 
-// take reports whether a command fits into a reserve of a size, and if so counts it. The limit for
-// a command shrinks with the reserve, so ordinary writes leave room for one that is shorter.
+// take reports whether a command of commandBytes fits into a reserve of size bytes, and if so
+// charges it to the reserve. The size limit for a command shrinks as the reserve is used up, so
+// ordinary writes leave space for a shorter one.
 func (r *writeReserve) take(commandBytes int, size int64) bool {
 	left := size - r.used.Load()
 	if left <= 0 || int64(commandBytes) > maxReserveWrite*left/size {
@@ -33,8 +37,9 @@ func (r *writeReserve) take(commandBytes int, size int64) bool {
 	return true
 }
 
-// fitsReserve reports whether a request that frees no space is accepted although space is low. The
-// loop may ask several times about one request, which only uses up the reserve sooner.
+// fitsReserve reports whether the reserve lets the node accept r, a request that frees no space,
+// although space is low. The loop may call it several times for one request, which only uses up the
+// reserve sooner.
 func (n *member) fitsReserve(r *api.Request) bool {
 	if !n.applier.keepsLog() || !r.Kind.IsForMachine() {
 		return false
