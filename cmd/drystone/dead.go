@@ -72,12 +72,14 @@ func printDead(c *cobra.Command, asJSON bool, d *client.DeadItem) error {
 	}{d.Job, texts[0], encoding, d.Deliveries, d.Error, exact, d.Unique, d.Group})
 }
 
-// errorCell formats a job's error as one field of a line, also in a pipe.
+// errorCell formats a job's error as one field of a line, or as "-" if it is empty. It quotes an
+// error with control characters even if the output is a pipe.
 func errorCell(c *cobra.Command, text string) string {
 	return cli.QuoteCell(c.OutOrStdout(), cmp.Or(text, "-"))
 }
 
-// checkJobFlag rejects --job 0, which must not be taken for all jobs.
+// checkJobFlag rejects an explicit --job 0, which must not be treated like an absent flag: requeue
+// would then move all jobs.
 func checkJobFlag(c *cobra.Command, job uint64) error {
 	if c.Flags().Changed("job") && job == 0 {
 		return cli.Usagef("invalid --job 0: must be at least 1; a value listed with 0 has no job ID")
@@ -171,8 +173,9 @@ func incompleteRequeue(e *client.Error, r client.Requeued, asJSON bool) error {
 		r.Moved+r.Left))
 }
 
-// incompleteCommand explains the failure of a request after a command's first. The usual advice, to
-// retry the command with that request's idempotency key, does not apply, so next replaces it.
+// incompleteCommand returns the error of a command that sends several requests, when a request
+// after the first has failed with e. The usual advice, to retry the command with that request's
+// idempotency key, does not apply, so next replaces it.
 func incompleteCommand(e *client.Error, asJSON bool, next string) error {
 	f := cli.Errorf("%s", strings.TrimSuffix(e.Detail, "."))
 	f.Status = cli.ExitUnknown
@@ -180,7 +183,7 @@ func incompleteCommand(e *client.Error, asJSON bool, next string) error {
 	if asJSON {
 		e.Next = f.Next
 		e.Outcome = client.OutcomeUnknown
-		line, _ := json.Marshal(e) // it has only plain fields
+		line, _ := json.Marshal(e) // cannot fail: e has only plain fields
 		f.JSON = string(line)
 	}
 	return f

@@ -14,7 +14,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// checkNotNegative validates flags that are numbers or durations.
+// checkNotNegative returns a usage error if one of the named flags is negative. Each flag must be a
+// number or a duration.
 func checkNotNegative(c *cobra.Command, flags ...string) error {
 	for _, name := range flags {
 		if value := c.Flags().Lookup(name).Value.String(); strings.HasPrefix(value, "-") {
@@ -220,7 +221,8 @@ func reportFreed(c *cobra.Command, stack, name string) {
 	c.PrintErrf("stack %q no longer keeps the name %q\n", stack, name)
 }
 
-// printCancelled prints the result of a cancel. It returns missing if nothing was deleted.
+// printCancelled prints the result of a cancel. If nothing was deleted, it returns the error given
+// as missing.
 func printCancelled(
 	c *cobra.Command, g *cli.Globals, r client.Cancelled, subject string, missing error,
 ) (err error) {

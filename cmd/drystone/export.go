@@ -80,10 +80,12 @@ The exit status is 0 only if the export is complete.`,
 	return c
 }
 
-// exportFunc writes the JSON lines of a cluster or a SOURCE.
+// exportFunc writes an export as JSON lines. The data comes from a running cluster, or from the
+// command's SOURCE argument, such as a backup.
 type exportFunc func(io.Writer, export.Filter) error
 
-// withExport opens the SOURCE in args, or else the running cluster, and calls do.
+// withExport opens the SOURCE in args, or else the running cluster, and calls do with the function
+// that exports it. If do succeeds without --details, withExport warns of the omitted details.
 func withExport(
 	c *cobra.Command, args []string, g *cli.Globals, do func(exportFunc) error,
 ) (err error) {
@@ -143,7 +145,8 @@ func warnOfOmissions(c *cobra.Command, counts export.StackCounts) {
 	}
 }
 
-// formatOmittedDetails returns the warning of an undo without --details, or "" if it omits nothing.
+// formatOmittedDetails returns the warning for an export with --before but without --details. The
+// warning lists the omitted pauses, limits and job errors. It is "" if there are none.
 func formatOmittedDetails(counts export.DetailCounts) string {
 	var omitted []string
 	next := "To keep pauses and errors, export JSON lines with --details."
@@ -169,7 +172,8 @@ func formatOmittedDetails(counts export.DetailCounts) string {
 	return fmt.Sprintf("warning: the export omits %s\n  %s\n", strings.Join(omitted, " and "), next)
 }
 
-// writeExport calls write. It shows the progress, unless the lines themselves go to a terminal.
+// writeExport runs write, and passes its output on to the writer to. It shows a progress line,
+// unless the export itself goes to a terminal, and warns if filter matches no object.
 func writeExport(c *cobra.Command, to io.Writer, filter export.Filter, write exportFunc) error {
 	out := &exportOutput{to: to, progress: cli.StartProgress(c, "exporting")}
 	if cli.Terminal(out.to) != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/export"
 )
 
-// addExportFilter adds the flags that select objects. They are lists, so that a repeated flag is
-// noticed.
+// addExportFilter adds the flags that select the objects to export. The flags with a value are
+// declared as lists, so that readExportFilter can reject a flag that is given twice.
 func addExportFilter(c *cobra.Command) {
 	f := c.Flags()
 	f.StringArray("prefix", nil, "export only names with this `PREFIX`")

@@ -44,8 +44,9 @@ func (f *exportFormat) validate(c *cobra.Command, filter export.Filter) error {
 	return nil
 }
 
-// printRESP saves the JSON lines in a temporary file, and then prints them as Redis commands. So it
-// prints nothing for an export that is cut, which redis-cli could not tell from a complete one.
+// printRESP saves the JSON lines in a temporary file, and then prints them as Redis commands. It
+// therefore prints nothing if the export breaks off: redis-cli could not distinguish a truncated
+// export from a complete one.
 func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Filter,
 	delayed string,
 ) error {
@@ -58,10 +59,11 @@ func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Fi
 	}
 	defer file.Close()
 	err = withExport(c, args, g, func(write exportFunc) error {
-		filter.Details = true // for the counts of streams
+		filter.Details = true // to get the counters of all streams
 		err := writeExport(c, file, filter, write)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
-			filter.Details = false // release 0.4 has neither the parameter nor the counts
+			// Release 0.4 has neither the details parameter nor these counters.
+			filter.Details = false
 			err = writeExport(c, file, filter, write)
 		}
 		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Path == file.Name() {

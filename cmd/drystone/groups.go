@@ -17,7 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// defaultLargestGroups is the number of groups that --largest lists without --limit.
+// defaultLargestGroups is the number of job groups that --largest lists without --limit.
 const defaultLargestGroups = 10
 
 func newGroupsCommand(g *cli.Globals) *cobra.Command {
@@ -65,7 +65,8 @@ it now, and "drystone cancel STACK --job ID" deletes it.
 	return c
 }
 
-// listGroups reads pages until it has o.Limit groups, or all groups if that is 0.
+// listGroups returns the job groups of a stack. It reads pages until it has o.Limit groups, or all
+// groups if o.Limit is 0.
 func listGroups(ctx context.Context, cl *client.Client, stack string, o client.ListGroupsOptions) (
 	groups []client.Group, err error,
 ) {
@@ -108,8 +109,8 @@ func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) (err erro
 	return nil
 }
 
-// checkGroupName validates the value of --group. An empty name, as from an unset variable, must not
-// become a push without a group.
+// checkGroupName validates the value of --group. It rejects an empty name, which may come from an
+// unset shell variable, because the push would otherwise have no job group.
 func checkGroupName(name string) error {
 	switch {
 	case name == "":
@@ -140,7 +141,7 @@ func checkGroupFlags(c *cobra.Command, o *client.PushOptions, bottom bool) error
 	return nil
 }
 
-// completeGroups lets the shell complete --group with the groups of the command's stack.
+// completeGroups lets the shell complete --group with the job groups of the command's stack.
 func completeGroups(g *cli.Globals, c *cobra.Command) {
 	complete := func(c *cobra.Command, args []string, start string) (
 		[]string, cobra.ShellCompDirective,
@@ -160,7 +161,7 @@ func completeGroups(g *cli.Globals, c *cobra.Command) {
 	_ = c.RegisterFlagCompletionFunc("group", complete) // it fails only if the flag is missing
 }
 
-// cancelGroup runs the command cancel with --group.
+// cancelGroup implements `drystone cancel --group`.
 func cancelGroup(c *cobra.Command, g *cli.Globals, stack, group string) error {
 	if err := checkGroupName(group); err != nil {
 		return err
@@ -194,11 +195,12 @@ func cancelGroup(c *cobra.Command, g *cli.Globals, stack, group string) error {
 	})
 }
 
-// cancelWholeGroup sends requests until the group has no parked or delayed job. After an error, the
-// result counts the confirmed requests. Its Meta is that of the first, with the Index of the last.
+// cancelWholeGroup sends cancel requests until the job group has no parked or delayed job, and
+// returns their combined result. After an error, the result covers only the requests that
+// succeeded. Its Meta comes from the first request, but has the Index of the last.
 //
-// The keys of the later requests derive from o.Key, so a retry of the command resumes it, and the
-// retry of a complete command deletes no newer jobs.
+// The idempotency keys of the later requests derive from o.Key. A retry therefore resumes an
+// interrupted command, and the retry of a completed command deletes no newer jobs.
 func cancelWholeGroup(
 	ctx context.Context, cl *client.Client, stack, group string, o client.WriteOptions,
 ) (client.CancelledGroup, error) {

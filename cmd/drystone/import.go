@@ -128,7 +128,8 @@ func isRegular(file *os.File) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// cancellable returns a reader that ends with ctx, even while a pipe or a terminal blocks.
+// cancellable wraps in with a reader that fails once ctx ends, even while a read from a pipe or a
+// terminal is blocked.
 func cancellable(ctx context.Context, in io.Reader) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { r.Close() })
@@ -142,11 +143,13 @@ func cancellable(ctx context.Context, in io.Reader) io.Reader {
 // importProgress shows a progress line for each phase of an import.
 type importProgress struct {
 	command *cobra.Command
-	// showsReading is false while the terminal may be in use by the user, or by export in a pipe.
+	// showsReading enables the progress line of the phase that reads the input. It is false unless the
+	// input is a regular file: the user may be typing on the terminal, or an export earlier in the
+	// pipeline may be printing to it.
 	showsReading bool
 	phase        string
 	line         *cli.Progress
-	read         uint64 // bytes
+	read         uint64 // bytes of input so far
 }
 
 func (p *importProgress) update(phase string, done, total uint64) {
@@ -171,8 +174,9 @@ func (p *importProgress) stop() {
 	}
 }
 
-// importFailure adds to an error what was imported, and how to go on.
-// explained is the error as Globals.Call returns it.
+// importFailure returns the error to report for a failed import. It states whether a part was
+// imported, and how to continue. err is the error from Client.Import, and explained is the same
+// error after Globals.Call has added its advice.
 func importFailure(err, explained error, r *client.ImportResult, piped, asJSON bool) error {
 	f, code, line := cli.Errorf("%v", err), "bad_request", uint64(0)
 	request, isRequest := errors.AsType[*client.Error](err)
@@ -186,7 +190,7 @@ func importFailure(err, explained error, r *client.ImportResult, piped, asJSON b
 		f.Text, code = "the import was interrupted", client.CodeCancelled
 	case errors.Is(err, client.ErrExists):
 		f.Next = "Choose what happens to existing names with --replace, --skip-existing or --merge."
-	case errors.Is(err, client.ErrUnknown): // the usual advice is about idempotency keys
+	case errors.Is(err, client.ErrUnknown): // omit the usual advice, about idempotency keys
 		f.Text = strings.TrimSuffix(request.Detail, ".")
 	case isRequest:
 		errors.As(explained, &f)
@@ -203,7 +207,8 @@ func importFailure(err, explained error, r *client.ImportResult, piped, asJSON b
 				"Save that\nto a file, and import it with --replace, which discards other writes to those " +
 				"names.\nThe other flags would leave a stack doubled or cut."
 		}
-		if r.NamesTaken > 0 { // the next run cannot check the jobs that this one has imported
+		// Warn of taken unique names now: the next run cannot check the jobs that this run imported.
+		if r.NamesTaken > 0 {
 			effect += "\n" + strings.TrimSpace(formatNameWarnings(r))
 		}
 	}

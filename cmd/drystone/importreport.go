@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// formatGroupWarnings describes the entries that an import adds below the position of groups.
+// formatGroupWarnings returns the warnings about stream entries that an import adds below the
+// position of a consumer group. The group does not receive such entries as new ones.
 func formatGroupWarnings(r *client.ImportReport) (text string) {
 	pending, hidden := r.OtherGroups.Pending, r.OtherGroups.Hidden
 	for _, g := range r.Groups {
@@ -54,7 +55,8 @@ func formatPassedEntries(groups string, e client.ImportEntries) string {
 		groups, strings.Join(counts, ", "))
 }
 
-// formatPauseWarning describes the stacks that an import leaves without their pause.
+// formatPauseWarning returns a warning about the stacks that are not paused after an import,
+// although they were paused before it or in its input. It returns "" if there are none.
 func formatPauseWarning(r *client.ImportReport, mode client.ImportMode) string {
 	if len(r.Unpaused) == 0 {
 		return ""
@@ -69,7 +71,8 @@ func formatPauseWarning(r *client.ImportReport, mode client.ImportMode) string {
 		formatObjects(r.Unpaused, count))
 }
 
-// formatLimitWarning describes the stacks that an import leaves without their limit.
+// formatLimitWarning returns a warning about the stacks whose limit an import with --replace
+// removes, or "" if there are none.
 func formatLimitWarning(r *client.ImportReport) string {
 	if len(r.Unlimited) == 0 {
 		return ""
@@ -102,7 +105,8 @@ func formatNameWarnings(r *client.ImportResult) (text string) {
 	return text
 }
 
-// formatObjects lists the first of count objects.
+// formatObjects formats a list of count objects, of which first holds the leading ones. It
+// summarizes the rest as "and N more".
 func formatObjects(first []client.ImportObject, count int) string {
 	var names []string
 	for _, object := range first {

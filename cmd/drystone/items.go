@@ -91,9 +91,10 @@ func (r itemRange) read(
 	return pass, nil
 }
 
-// changed reports whether the pages of a pass may be inconsistent. A busy queue can keep its size,
-// and any write in the cluster advances the log index, so neither is conclusive. In that case
-// changed reads the range again, and compares the digests.
+// changed reports whether the stack may have changed between the pages of the pass shown. A
+// different size proves a change, and an unchanged log index rules one out. Otherwise neither is
+// conclusive: a busy queue can keep its size, and any write in the cluster advances the index.
+// changed then reads the range again, and compares the digests.
 func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPass) bool {
 	if shown.resized || shown.oneState {
 		return shown.resized

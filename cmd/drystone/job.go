@@ -54,7 +54,8 @@ func printJob(c *cobra.Command, asJSON bool, j client.JobStatus) error {
 	}{j.Job, j.State, j.Deliveries, j.Error})
 }
 
-// checkUniqueName validates the name of a unique job, which a flag or an argument has given.
+// checkUniqueName validates the name of a unique job. source names the flag or argument that gave
+// it, for the error message.
 func checkUniqueName(source, name string) error {
 	switch {
 	case name == "":
@@ -68,8 +69,8 @@ func checkUniqueName(source, name string) error {
 	return nil
 }
 
-// checkUniqueFlags validates --unique and --keep of a push. An empty name, as from an unset
-// variable, must not become a plain push.
+// checkUniqueFlags validates --unique and --keep of a push. It rejects an empty name, which may
+// come from an unset shell variable, because the job would otherwise not be unique.
 func checkUniqueFlags(c *cobra.Command, name string, o *client.UniqueOptions) error {
 	hasName := c.Flags().Changed("unique")
 	hasKeep := c.Flags().Changed("keep")

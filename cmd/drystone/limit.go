@@ -100,7 +100,8 @@ func setLimit(
 	return printLimit(c, limit)
 }
 
-// warnOfOmittedLimit warns if a call with one of the two flags has removed the other limit.
+// warnOfOmittedLimit warns if the user gave only one of --concurrency and --rate, and so removed
+// the other limit, which was set in old.
 func warnOfOmittedLimit(c *cobra.Command, old client.QueueLimit) {
 	const warning = "warning: this has removed the other limit; to keep it, also give %s %v\n"
 	hasConcurrency, hasRate := c.Flags().Changed("concurrency"), c.Flags().Changed("rate")
@@ -116,7 +117,8 @@ type limitJSON struct {
 	Limit client.QueueLimit `json:"limit"`
 }
 
-// printLimit prints both limits, and for a stack that has one, which clients ignore it.
+// printLimit prints the concurrency limit and the rate limit. If either is set, it adds a note that
+// pops and Redis clients ignore them.
 func printLimit(c *cobra.Command, limit client.QueueLimit) error {
 	concurrency, rate := "none", "none"
 	if limit.Concurrency > 0 {
@@ -132,7 +134,8 @@ func printLimit(c *cobra.Command, limit client.QueueLimit) error {
 	return err
 }
 
-// formatQueueNotes returns the end of a queue's line in a table: its limits, and then its pause.
+// formatQueueNotes returns the last column of a queue's row in a table: the number of parked jobs,
+// the limits, and "paused", each only if it applies.
 func formatQueueNotes(q client.Queue) string {
 	var notes []string
 	if q.Parked > 0 {
@@ -150,11 +153,13 @@ func formatQueueNotes(q client.Queue) string {
 	return strings.Join(notes, " ")
 }
 
-// warnOfDeletedLimits warns of the limits that a write has ended by deleting the named stacks.
+// warnOfDeletedLimits prints a warning for each named stack that had a limit when write deleted it.
+// before holds the stacks as they were read before the deletion.
 func warnOfDeletedLimits(c *cobra.Command, before *stackLookup, names []string, write client.Meta) {
 	for _, name := range names {
 		stack := before.get(name)
-		// A retry under --key gets the index of the earlier deletion, and leaves a newer stack alone.
+		// A retry with --key returns the index of the original deletion. A stack that was read at or
+		// after that index has been created since, and the retry has not deleted it.
 		if stack.Limit == (client.QueueLimit{}) || stack.index >= write.Index {
 			continue
 		}

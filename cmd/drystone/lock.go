@@ -18,7 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// The exit statuses of a shell for a command that it cannot start.
+// The exit statuses that a shell uses for a command that it cannot start.
 const (
 	exitCannotExecute = 126
 	exitNoSuchCommand = 127
@@ -92,7 +92,9 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 						child.PropagateInterrupt()
 					}
 				}()
-				notify(syscall.SIGPIPE) // a warning without a reader must not prevent the release
+				// Catch SIGPIPE, or a warning that is written to a closed pipe would kill this process before
+				// it releases the lock.
+				notify(syscall.SIGPIPE)
 				l, err := cl.Lock(ctx, args[0], o)
 				if err != nil {
 					return acquireFailure(args[0], err)
@@ -143,7 +145,8 @@ func formatUnlockError(name string, err error) string {
 	return fmt.Sprintf("warning: lock %q may stay until its TTL ends: %v", name, err)
 }
 
-// acquireFailure never has the status of an unknown outcome, because the command did not run.
+// acquireFailure converts an error from acquiring the lock into the error to report. It never uses
+// the exit status for an unknown outcome, because the command certainly did not run.
 func acquireFailure(name string, err error) error {
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case errors.Is(err, client.ErrLocked):

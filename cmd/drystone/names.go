@@ -23,7 +23,8 @@ func firstArgument(c *cobra.Command) string {
 	return strings.TrimSuffix(first, "...")
 }
 
-// countNames returns how many of the first arguments of a command that takes a name are names.
+// countNames returns the number of leading arguments in args that are names. c must be a command
+// whose first argument is a name.
 func countNames(c *cobra.Command, args []string) int {
 	switch {
 	case strings.Contains(c.Use, " -- "):

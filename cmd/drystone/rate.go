@@ -47,7 +47,8 @@ func (r *rateFlag) Set(text string) error {
 	case per < time.Millisecond || per > keyspace.MaxPerMs*time.Millisecond:
 		return errors.New("the period must be from 1ms to 24h")
 	}
-	*r = rateFlag{count, (per + time.Millisecond - 1).Truncate(time.Millisecond)} // as SetLimit rounds
+	// Round the period up to whole milliseconds, as SetLimit does.
+	*r = rateFlag{count, (per + time.Millisecond - 1).Truncate(time.Millisecond)}
 	return nil
 }
 

@@ -20,7 +20,8 @@ func printBatch(c *cobra.Command, g *cli.Globals, r client.ReservedBatch) error 
 	return printReservedItems(c, r.Items)
 }
 
-// formatNoneWaiting returns the message of such a reserve if all its stacks are empty.
+// formatNoneWaiting returns the message for a reserve with --count or several stacks that found no
+// waiting value in any of them.
 func formatNoneWaiting(stacks []string) string {
 	var quoted []string
 	for _, s := range stacks {

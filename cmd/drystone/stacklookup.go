@@ -13,14 +13,14 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// lookupWait is the longest time by which a stackLookup delays its command. Tests change it.
+// lookupWait is the longest time that a command waits for a stackLookup. Tests change it.
 var lookupWait = 300 * time.Millisecond
 
-// maxLookupReads is the number of reads that a stackLookup has in flight at most.
+// maxLookupReads is the maximum number of concurrent reads of a stackLookup.
 const maxLookupReads = 8
 
-// stackLookup reads stacks only to improve a message. It ignores errors, because the command must
-// have the same outcome without it.
+// stackLookup reads the state of stacks, only to add detail to a command's message. It ignores
+// errors, because the lookup must not change the command's outcome.
 type stackLookup struct {
 	cancel context.CancelFunc // ends the reads that are still in flight
 
@@ -85,9 +85,10 @@ func (l *stackLookup) get(name string) foundStack {
 	return l.found[name]
 }
 
-// formatParked returns a clause that adds a stack's parked jobs to a message about its size, or ""
-// if it has none. The reply lacks their number, so formatParked reads the stack. It does so only
-// for a terminal, because a script that polls an empty stack would double its requests.
+// formatParked returns a clause about a stack's parked jobs, to append to a message about its size,
+// or "" if it has none. The command's reply does not include the number of parked jobs, so
+// formatParked reads the stack. It does so only if the output is a terminal: otherwise a script
+// that polls an empty stack would send twice as many requests.
 func formatParked(
 	ctx context.Context, c *cobra.Command, cl *client.Client, name string, reply client.Meta,
 ) string {

@@ -34,7 +34,8 @@ balancer, so if you reach the cluster through one, put its address into both
 lists.`
 )
 
-// This file has what work and lock share. Package child supervises their commands.
+// This file holds the code that the commands work and lock share. Package child supervises the
+// programs that they run.
 
 // namesAndCommand validates arguments of the form NAME... -- COMMAND...
 func namesAndCommand(maxNames int) cobra.PositionalArgs {
@@ -72,7 +73,8 @@ func formatLeftovers(subject string, grace time.Duration) string {
 		"let it wait for them, or raise --grace", subject, grace)
 }
 
-// notify catches signals, except those that this process was started to ignore, as by nohup.
+// notify catches the given signals, and returns the channel that receives them. It skips a signal
+// that this process ignores, as it ignores SIGHUP under nohup.
 func notify(signals ...os.Signal) chan os.Signal {
 	caught := make(chan os.Signal, len(signals))
 	for _, s := range signals {
@@ -96,7 +98,7 @@ type logLine struct {
 	Deliveries uint64 `json:"deliveries,omitempty"`
 	Dead       bool   `json:"dead,omitempty"`
 
-	isRoutine bool // in the journal, the line is not a warning
+	isRoutine bool // systemd's journal gets the line as info, not as a warning
 }
 
 func (l logLine) print(c *cobra.Command, g *cli.Globals) {

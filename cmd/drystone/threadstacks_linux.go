@@ -17,10 +17,11 @@ const (
 	stackLimitVariable = "_DRYSTONE_STACK_LIMIT"
 )
 
-// With cgo, each thread reserves a stack of ulimit -s, usually 8 MiB, and ulimit -d counts all of
-// it: ten threads take a sixth of 512 MiB. The C library reads that size only at startup. So under
-// ulimit -d, the program re-executes itself with a lower limit, and then restores the limit for its
-// child processes. If a step fails, it runs with the large stacks.
+// With cgo, each thread reserves a stack of the size that ulimit -s sets, usually 8 MiB. All of it
+// counts against ulimit -d: ten threads take a sixth of a 512 MiB limit. The C library reads the
+// stack size only at startup. So if ulimit -d is set, the program re-executes itself with a lower
+// stack limit, and then restores the original limit for its child processes. If a step fails, it
+// runs with the large stacks.
 //
 // This must run on the main thread, as init does, or exec would clear the parent-death signal.
 func init() {

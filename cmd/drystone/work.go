@@ -67,9 +67,10 @@ then pass --endpoints to "drystone ack".`,
 				return err
 			}
 			if !c.Flags().Changed("max-backoff") {
-				o.MaxBackoff = 0 // the client's default is at least the backoff
+				o.MaxBackoff = 0 // selects the client's default, which is never below o.Backoff
 			}
-			// For these flags 0 means none, and for the client the default.
+			// On the command line, 0 means no backoff, or no limit on deliveries. The client expects -1 for
+			// that, because it reads 0 as its default.
 			o.Backoff, o.MaxDeliveries = cmp.Or(o.Backoff, -1), cmp.Or(o.MaxDeliveries, -1)
 			o.OnError = func(err error) { errorLine(err).print(c, g) }
 			stacks, program := args[:c.ArgsLenAtDash()], args[c.ArgsLenAtDash():]
@@ -132,8 +133,9 @@ then pass --endpoints to "drystone ack".`,
 	return c
 }
 
-// readyTimeout is how long a worker waits for the cluster to accept its settings, before it reports
-// its start to systemd anyway. A worker must be able to start during an outage.
+// readyTimeout is how long a worker waits for the cluster to accept its first request for jobs.
+// After that, it notifies systemd of its start anyway, because a worker must be able to start
+// during an outage.
 const readyTimeout = 3 * time.Second
 
 func reportReady(ready func() error, log func(logLine)) {
@@ -144,8 +146,9 @@ func reportReady(ready func() error, log func(logLine)) {
 	}
 }
 
-// commandEnvironment returns the source of the variables that direct a supervised command to a
-// cluster. It prints a warning if that is not the supervisor's cluster.
+// commandEnvironment returns the Environment whose variables point a supervised command to the
+// cluster of cl. The Environment logs a warning if the command inherits the endpoints of another
+// cluster instead.
 func commandEnvironment(c *cobra.Command, g *cli.Globals, cl *client.Client) *cli.Environment {
 	return g.NewEnvironment(cl, func(warning string) { logLine{Message: warning}.print(c, g) })
 }
@@ -167,7 +170,8 @@ func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int)
 		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout", "drain-timeout", "grace"))
 }
 
-// maxJobs returns how many jobs can run without taking the descriptors that their renewals need.
+// maxJobs returns how many jobs can run at once within the limit on open files, so that enough file
+// descriptors remain to renew their leases.
 func maxJobs(recordStderr bool) int {
 	const reserved = 24
 	perJob := 3 // a pipe and a connection
@@ -206,6 +210,6 @@ func untilSecondSignal(c *cobra.Command, g *cli.Globals) (context.Context, func(
 	}
 }
 
-// duplicateSignal is how long after a signal another one counts as the same. timeout(1) signals the
-// process and then its group.
+// duplicateSignal is the interval within which a second signal counts as a duplicate of the first.
+// timeout(1) sends two: one to the process, and then one to its process group.
 const duplicateSignal = 30 * time.Millisecond

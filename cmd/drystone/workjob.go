@@ -19,7 +19,8 @@ import (
 const (
 	// startBackoff is the longest delay after a transient failure to start a command.
 	startBackoff = time.Second
-	// signalSkew is how much later than its jobs a worker may get a SIGTERM that is sent to all.
+	// signalSkew is how much later than its jobs a worker may receive a SIGTERM that is sent to the
+	// worker and its jobs together.
 	signalSkew = 250 * time.Millisecond
 )
 
@@ -32,7 +33,9 @@ type jobRunner struct {
 	recordStderr bool
 	deadStatuses []int
 	log          func(logLine)
-	lastNotice   atomic.Int64 // of a transient start failure, in tens of seconds of Unix time
+	// lastNotice is when a transient failure to start the command was last logged, as Unix time in
+	// units of 10 s. It limits the log to one such line in each 10 s.
+	lastNotice atomic.Int64
 }
 
 func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
@@ -45,7 +48,9 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 			Message: message, Stack: j.Stack, Job: j.ID, Lease: j.Lease, Deliveries: j.Deliveries,
 		})
 	}
-	id := "" // before cluster version 6; a 0 would look like one job that runs again
+	// Jobs have no ID before cluster version 6. The variable is then empty, because with 0 all jobs
+	// would look like one job that runs again.
+	id := ""
 	if j.ID != 0 {
 		id = fmt.Sprint(j.ID)
 	}
@@ -56,7 +61,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 		Env: append([]string{
 			"DRYSTONE_JOB_ID=" + id,
 			"DRYSTONE_JOB_STACK=" + j.Stack,
-			// A variable cannot hold NUL. The command would not start, and that would end every worker.
+			// An environment variable cannot hold NUL. The command would fail to start, and every worker
+			// that took this job would exit.
 			"DRYSTONE_JOB_UNIQUE=" + strings.ReplaceAll(j.Unique, "\x00", "\uFFFD"),
 			lease,
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
@@ -94,7 +100,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	return err
 }
 
-// outputTail keeps as much of the end of an output as a job's error can hold.
+// outputTail is a writer that keeps the last client.MaxErrorBytes of a command's output, which is
+// the most that a job's error can hold.
 type outputTail []byte
 
 func (t *outputTail) Write(p []byte) (int, error) {
@@ -103,8 +110,8 @@ func (t *outputTail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// addTo appends the output to an error. It drops the output's start, since the cluster would cut
-// its end.
+// addTo returns err with the output appended. If the result would be too long, addTo drops the
+// start of the output, because the cluster would cut off its end.
 func (t *outputTail) addTo(err error) error {
 	text := strings.TrimSpace(strings.ToValidUTF8(string(*t), "\uFFFD"))
 	if text == "" {
@@ -116,10 +123,12 @@ func (t *outputTail) addTo(err error) error {
 	return fmt.Errorf("%w: %s", err, text)
 }
 
-// stopWithoutOutput returns the result of a job that has no output to write to. Going on without
-// one could lose the results of all jobs.
+// stopWithoutOutput returns a job's result when the worker's standard output or error is closed.
+// The job goes back to its stack, and the worker stops: if it went on, the output of all further
+// jobs could be lost.
 func (r *jobRunner) stopWithoutOutput() error {
-	if r.drainsWithin(signalSkew) { // the same signal has ended the reader
+	// If the worker is stopping anyway, the same signal has ended the process that read its output.
+	if r.drainsWithin(signalSkew) {
 		return client.ErrReturnJob
 	}
 	return errors.Join(client.ErrStopWorker,
@@ -127,7 +136,8 @@ func (r *jobRunner) stopWithoutOutput() error {
 			"No delivery was counted for this. Restart the worker, or send its output to a file."))
 }
 
-// drainsWithin waits for the worker's first signal, and reports whether it came in time.
+// drainsWithin waits up to timeout for the signal that makes the worker stop taking jobs, and
+// reports whether that signal has arrived.
 func (r *jobRunner) drainsWithin(timeout time.Duration) bool {
 	select {
 	case <-r.options.Drain:
