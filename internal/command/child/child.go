@@ -1,8 +1,15 @@
-// Package child supervises the commands of `drystone work` and `drystone lock`. Each command leads
-// a process group, which ends before the command's lease, and with this process. On Linux, the
-// other groups that its descendants form in its session end before the lease too.
+// Package child supervises the commands of `drystone work` and `drystone lock`. Each command is the
+// leader of a process group. That group is killed before the command's lease can expire, and when
+// this process dies. On Linux, any other process groups that the command's descendants form in its
+// session are also killed before the lease can expire.
 //
-// The first Run takes over all children of this process, which must start none in another way.
+// In this package, "this process" is the supervisor, and a group is a process group. A job is a
+// command that is not Interactive; several jobs may run at once. An orphan is a process that
+// descends from a command, and whose parent has exited. Leftovers are the processes that remain
+// after the command itself has exited.
+//
+// From the first call of Run on, this package reaps all children of this process. The process must
+// therefore not start children in any other way.
 package child
 
 import (
@@ -26,23 +33,26 @@ import (
 type Command struct {
 	Args  []string // the program and its arguments
 	Env   []string // NAME=VALUE, in addition to the environment of this process
-	Input []byte   // its standard input, unless it is Interactive
-	// Mark is an entry of Env that no other running command has, or "". It helps to find orphans.
+	Input []byte   // the command's standard input, unless Interactive is set
+	// Mark is an entry of Env that no other running command has, or "". On Linux, it identifies the
+	// command's orphans that have lost their tag (see untagged_linux.go).
 	Mark string
-	// Interactive gives it the standard input and the terminal of this process, which must run no
-	// other command. Otherwise it can write to the terminal, and fails if it tries to read it.
+	// Interactive gives the command the standard input and the terminal of this process, which must
+	// then run no other command. Without it, the command can write to the terminal, but fails if it
+	// tries to read from it.
 	Interactive bool
-	Signals     <-chan os.Signal // forwarded to its process group
-	// Stderr, if not nil, gets a copy of its standard error until Run returns.
+	Signals     <-chan os.Signal // forwarded to the command's process group
+	// Stderr, if not nil, receives a copy of the command's standard error until Run returns.
 	Stderr io.Writer
 
-	// Expiry returns when its lease can expire. SIGKILL comes a tenth of TTL earlier, at the latest.
+	// Expiry returns the time at which the command's lease can expire. When Run stops the command, it
+	// sends SIGKILL no later than a tenth of TTL before that time.
 	Expiry func() time.Time
 	TTL    time.Duration
-	// Grace is the time from its exit to SIGTERM for its remaining processes, and from any SIGTERM
-	// to SIGKILL.
+	// Grace is how long the remaining processes may run after the command has exited, before they get
+	// SIGTERM. It is also the longest time between any SIGTERM and SIGKILL.
 	Grace time.Duration
-	// OnLeftovers is called if processes had to be ended after its exit.
+	// OnLeftovers is called if Run had to stop processes that remained after the command's exit.
 	OnLeftovers func()
 }
 
@@ -57,8 +67,8 @@ func (e *StartError) NotFound() bool {
 	return errors.Is(e.Err, exec.ErrNotFound) || errors.Is(e.Err, os.ErrNotExist)
 }
 
-// Transient reports whether the cause usually passes: the file is being written, or a resource is
-// used up.
+// Transient reports whether the cause is usually temporary: the program's file is being written, or
+// a resource is exhausted.
 func (e *StartError) Transient() bool {
 	errno, _ := errors.AsType[syscall.Errno](e.Err)
 	return slices.Contains([]syscall.Errno{
@@ -74,7 +84,7 @@ func (e *StartError) Error() string {
 		cause = "it is not in PATH (a file in this directory needs ./ before its name)"
 	case errors.Is(e.Err, syscall.ENOEXEC):
 		cause = "it is neither a program for this machine nor a script with a #! line"
-	case e.Err == syscall.ENOENT: // Find has seen the file
+	case e.Err == syscall.ENOENT: // the file itself exists, because Find succeeded
 		cause = "its interpreter does not exist"
 	}
 	return fmt.Sprintf("cannot start %q: %s", e.Program, cause)
@@ -84,10 +94,13 @@ func (e *StartError) Error() string {
 type ExitError struct {
 	wait        syscall.WaitStatus
 	interrupted bool // this process has forwarded a SIGINT
-	foreground  bool // the program had the terminal, so a Ctrl-C reached no other group
+	// foreground is set if the program was in the terminal's foreground, so that a Ctrl-C reached only
+	// its process group.
+	foreground bool
 }
 
-// Status returns the exit status as a shell does: after a signal, it is 128 plus its number.
+// Status returns the exit status as a shell reports it: for a program that a signal has killed, 128
+// plus the signal's number.
 func (e *ExitError) Status() int {
 	if e.wait.Signaled() {
 		return 128 + int(e.wait.Signal())
@@ -103,7 +116,8 @@ func (e *ExitError) Error() string {
 	return fmt.Sprint("exit status ", e.Status())
 }
 
-// errReadsTerminal ends a command that would otherwise stay suspended, and keep its lease for ever.
+// errReadsTerminal is Run's error for a job that was suspended because it read from the terminal.
+// Run stops such a job, which would otherwise stay suspended and keep its lease for ever.
 var errReadsTerminal = errors.New("the command tried to read the terminal, which a job cannot do")
 
 // Find returns the path of a program, or a *StartError.
@@ -145,8 +159,9 @@ func (c *Command) Run(ctx context.Context) error {
 		if c.awaitLeftovers(ctx, g) {
 			return err
 		}
-		defer c.OnLeftovers()              // afterwards, because a log can block
-		if ctx.Err() == context.Canceled { // but a command that exited in time has met its timeout
+		defer c.OnLeftovers() // deferred until after g.end, because logging can block
+		// Report a cancellation, but not an expired deadline: the command itself exited in time.
+		if ctx.Err() == context.Canceled {
 			err = context.Cause(ctx)
 		}
 	}
@@ -157,7 +172,8 @@ func (c *Command) Run(ctx context.Context) error {
 	return err
 }
 
-// starting limits the concurrent starts, each of which needs extra descriptors and threads.
+// starting is a semaphore that limits how many commands start at once, because each start needs
+// extra file descriptors and threads.
 var starting = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 
 // start starts the command, and feeds it its input.
@@ -203,8 +219,9 @@ func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
 	return g, nil
 }
 
-// awaitLeftovers reports whether the remaining processes of a command that has exited end by
-// themselves. A shell does not wait for a process substitution, which may still be writing.
+// awaitLeftovers waits up to Grace for the processes that remain after a command has exited, and
+// reports whether they all ended. Such processes may be legitimate: a shell does not wait for a
+// process substitution, which may still be writing.
 func (c *Command) awaitLeftovers(ctx context.Context, g *group) bool {
 	for began := time.Now(); g.alive(); {
 		waited := time.Since(began)
@@ -221,7 +238,9 @@ func (c *Command) awaitLeftovers(ctx context.Context, g *group) bool {
 	return true
 }
 
-// wait returns when the group's leader has ended, or must be stopped.
+// wait blocks until the leader of the process group exits, or until the command must be stopped,
+// and reports in exited which happened. Meanwhile it forwards signals, and gives the terminal to an
+// interactive command that needs it.
 func (c *Command) wait(ctx context.Context, g *group, tty *terminal) (exited bool, err error) {
 	interrupted := false
 	var lend <-chan time.Time
@@ -240,7 +259,8 @@ func (c *Command) wait(ctx context.Context, g *group, tty *terminal) (exited boo
 			g.signal(syscall.SIGCONT)
 		case s := <-g.stopped:
 			switch {
-			case s == syscall.SIGTSTP: // Ctrl-Z would hold the lock and the terminal for nothing
+			case s == syscall.SIGTSTP:
+				// Undo Ctrl-Z: a suspended command would hold the lock and the terminal, and do nothing.
 				g.signal(syscall.SIGCONT)
 			case s == syscall.SIGSTOP:
 			case !c.Interactive:
@@ -251,7 +271,9 @@ func (c *Command) wait(ctx context.Context, g *group, tty *terminal) (exited boo
 		case <-lend:
 			if tty.lend(g.id) {
 				g.signal(syscall.SIGCONT)
-			} else { // this process is in the background, and no signal announces the shell's fg
+			} else {
+				// This process is in the background. Poll, because no signal announces that the shell's
+				// fg has moved it to the foreground.
 				lend = time.After(200 * time.Millisecond)
 			}
 		}

@@ -12,16 +12,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A command's descendants can form process groups of their own, as timeout(1) and `set -m` do, but
-// these stay in the session, which the command shares with this process. This process adopts the
-// orphans, and so remains the ancestor of them all. That identifies the descendants of an
-// interactive command, which runs alone. Jobs run side by side, so each has a tag (tag_linux.go).
+// A command's descendants can form process groups of their own, as timeout(1) and `set -m` do.
+// These groups stay in the session that the command shares with this process. This process adopts
+// orphans, and so remains an ancestor of all the descendants. An interactive command runs alone, so
+// ancestry is enough to identify its processes. Jobs run side by side, so each job also has a tag
+// that its processes inherit (tag_linux.go).
 
-// processes is the latest list of all processes, guarded by reapMu.
+// processes caches the latest listing of all processes in /proc. reapMu guards it.
 var processes struct {
-	dir     *os.File // stays open, so that a command can be ended without a free descriptor
+	// dir is /proc. It stays open, so that a command can be stopped even if no descriptor is free.
+	dir     *os.File
 	began   time.Time
-	byOwner map[uint64][]int // see ownerOf
+	byOwner map[uint64][]int // process IDs, by the tag or session that ownerOf returns
 }
 
 // track sets g.find for a command that is about to start with attr.
@@ -42,7 +44,9 @@ func (g *group) track(attr *syscall.SysProcAttr, interactive bool) error {
 		g.tag = newTag()
 		g.unregister = g.register()
 		g.find = func() []int { return g.jobGroups(g.tag) }
-	default: // a session identifies the job too, but costs it the terminal and setpgid(2)
+	default:
+		// Without tags, a session of its own identifies the job. The job then loses the terminal, and
+		// cannot call setpgid(2).
 		attr.Setpgid = false
 		attr.Setsid = true
 		g.find = func() []int { return g.jobGroups(uint64(g.id)) }
@@ -65,9 +69,9 @@ func openProc() (err error) {
 // ownSession is the session of this process.
 var ownSession, _ = unix.Getsid(0)
 
-// ownerOf returns the tag of a process in the session of this process, if it has one. For any other
-// process it returns the session ID, which is lower than every tag. It returns false if the process
-// is gone.
+// ownerOf returns the value that identifies the job of process pid. That is the process's tag if it
+// has one and is in the same session as this process. Otherwise it is the process's session ID,
+// which is lower than every tag. exists is false if the process is gone.
 func ownerOf(pid int) (owner uint64, exists bool) {
 	session, err := unix.Getsid(pid)
 	if err != nil {
@@ -81,8 +85,8 @@ func ownerOf(pid int) (owner uint64, exists bool) {
 	return uint64(session), true
 }
 
-// jobGroups returns the groups of a job's processes, in the form of group.find. owner is the job's
-// tag or session.
+// jobGroups returns the IDs of the process groups that a job's processes are in, in the format
+// described at group.find. owner is the job's tag or session ID.
 func (g *group) jobGroups(owner uint64) (ids []int) {
 	if !hasChildren() {
 		return nil
@@ -90,8 +94,8 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 	called := time.Now()
 	reapMu.Lock()
 	defer reapMu.Unlock()
-	// Jobs that end together share a list. But a member that was reaped after the list was made may
-	// have left a child that is not in it.
+	// Jobs that end together share one listing of the processes, if it began after this call. But if a
+	// listed process has been reaped since, it may have left a child that the listing lacks.
 	if !processes.began.After(called) || slices.ContainsFunc(g.candidates(owner), isGone) {
 		listProcesses()
 	}
@@ -108,7 +112,8 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 		}
 	}
 	if len(ids) == 0 && len(g.live) == 0 {
-		// Do this under the same lock, or two jobs that end together could leave an orphan to each other.
+		// The job has ended. Record that before releasing reapMu, or two jobs that end together could
+		// each attribute an orphan to the other, and neither would stop it.
 		delete(jobStarts, g)
 	}
 	return ids
@@ -131,7 +136,8 @@ func (g *group) owns(owner uint64, pid int) bool {
 	return exists && current == owner
 }
 
-// descendantGroups returns the groups of this process's descendants in its session.
+// descendantGroups returns the process groups of those descendants of this process that are still
+// in its session.
 func descendantGroups() (ids []int) {
 	if !hasChildren() {
 		return nil
@@ -156,7 +162,7 @@ func hasChildren() bool {
 
 func isGone(pid int) bool { return unix.Kill(pid, 0) == unix.ESRCH }
 
-// listProcesses refreshes processes. The caller holds reapMu.
+// listProcesses reads /proc again into the variable processes. The caller holds reapMu.
 func listProcesses() {
 	processes.began = time.Now()
 	processes.byOwner = map[uint64][]int{}
@@ -182,7 +188,7 @@ func processIDs() (pids []int) {
 	return pids
 }
 
-// isDescendant reports whether this process is an ancestor of another.
+// isDescendant reports whether process pid is a descendant of this process.
 func isDescendant(pid int) bool {
 	for pid > 1 {
 		s, _ := statOf(pid)

@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// After Ctrl-C, bash ends a script only if it got SIGINT itself and its child died of that signal.
-// An exit status of 130 is not enough.
+// After Ctrl-C, bash aborts a script only if bash itself received SIGINT and its child died of that
+// signal. An exit status of 130 is not enough, so this process must kill itself with SIGINT.
 
 // survivesInterrupt is set if SIGINT cannot kill this process, even without a handler.
 var survivesInterrupt = signal.Ignored(os.Interrupt) || os.Getpid() == 1
 
 // PropagateInterrupt kills this process with SIGINT if the command died of Ctrl-C. If the command
-// had the terminal, the signal goes to this process's whole group, where it would have gone.
+// was in the terminal's foreground, the signal goes to the whole process group of this process,
+// which the Ctrl-C would otherwise have reached.
 func (e *ExitError) PropagateInterrupt() {
 	switch {
 	case e.wait.Signal() != syscall.SIGINT:
@@ -25,8 +26,9 @@ func (e *ExitError) PropagateInterrupt() {
 	}
 }
 
-// PropagateInterrupt is for a SIGINT that was caught while no command ran. It kills this process
-// with that signal if it can have been a Ctrl-C.
+// PropagateInterrupt handles a SIGINT that was caught while no command was running. If this process
+// is in the terminal's foreground, the signal may have been a Ctrl-C, and PropagateInterrupt kills
+// the process with SIGINT.
 func PropagateInterrupt() {
 	tty := openTerminal(&syscall.SysProcAttr{})
 	defer tty.close()
@@ -39,6 +41,6 @@ func interrupt(target int) {
 	if !survivesInterrupt {
 		signal.Reset(os.Interrupt)
 		_ = syscall.Kill(target, syscall.SIGINT)
-		time.Sleep(time.Second) // another thread may get the signal
+		time.Sleep(time.Second) // wait to die: another thread may receive the signal
 	}
 }

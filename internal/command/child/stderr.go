@@ -11,9 +11,10 @@ import (
 // maxPipeBytes is the largest capacity that an unprivileged process can give a pipe.
 const maxPipeBytes = 1 << 20
 
-// teeStderr copies a pipe to record and to the standard error of this process, and closes it at its
-// end. After flush, record has all that was written before, and gets no more. Flush does not wait
-// for the end of the pipe, which a daemon may keep open.
+// teeStderr starts to copy from pipe to both record and the standard error of this process, and
+// closes pipe at EOF. Once the returned flush has returned, record holds all that was written to
+// the pipe before the call, and receives nothing more. flush does not wait for EOF, because a
+// daemon may keep the pipe open.
 func teeStderr(pipe *os.File, record io.Writer) (flush func()) {
 	flushed := make(chan struct{})
 	go func() {
@@ -34,7 +35,8 @@ func teeStderr(pipe *os.File, record io.Writer) (flush func()) {
 	}
 }
 
-// pendingReader reads a non-blocking pipe, and ends when that is empty.
+// pendingReader reads the bytes that are already in a non-blocking pipe, and returns io.EOF when
+// the pipe is empty.
 type pendingReader struct{ pipe *os.File }
 
 func (p pendingReader) Read(b []byte) (n int, err error) {

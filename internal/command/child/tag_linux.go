@@ -20,7 +20,8 @@ import (
 
 const (
 	tagLimit = unix.RLIMIT_LOCKS
-	// Tags are from minTag to twice that: above all process IDs, and below "unlimited".
+	// Tags range from minTag to 2*minTag-1. That is above all process IDs, and below the value that
+	// means "unlimited".
 	minTag = 1 << 60
 )
 
@@ -59,8 +60,8 @@ func tagOf(pid int) uint64 {
 	return limit.Cur
 }
 
-// publicLimit returns the soft limit on file locks from /proc, or 0. Unlike prlimit(2), that works
-// for a process with another user or group ID.
+// publicLimit reads a process's soft limit on file locks from /proc, and returns 0 if it cannot.
+// Unlike prlimit(2), this works for a process with another user or group ID.
 func publicLimit(pid int) uint64 {
 	limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
 	_, row, _ := strings.Cut(string(limits), "Max file locks")

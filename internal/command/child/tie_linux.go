@@ -12,16 +12,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The kernel ends a command's group when this process dies, without a watchdog process that could
-// be killed too. This process holds both ends of a pipe. Each end has O_ASYNC, with the group as
-// its owner and SIGKILL as its signal, so closing either end makes the other kill the group.
-// PR_SET_PDEATHSIG would reach only the group's leader.
+// A command is tied to this process: the kernel kills the command's process group when this process
+// dies. That needs no watchdog process, which could be killed too. This process holds both ends of
+// a pipe. Each end is armed: it has O_ASYNC, with the group as its owner and SIGKILL as its signal.
+// Closing either end therefore makes the other end kill the group. PR_SET_PDEATHSIG would reach
+// only the group's leader.
 //
-// The pipe must be armed when the group exists, but before the command can fork. So the child
-// begins as this program, under the name launcher, arms the pipe, and then executes the command.
+// The pipe must be armed after the group exists, but before the command can fork. So the child
+// process starts as a copy of this program, called the launcher, which arms the pipe and then
+// executes the command.
 
-// launcher is followed by one argument with five file descriptors and the command's tag, by a path,
-// and by the command's Args.
+// launcher is the os.Args[0] that makes this program act as the launcher. The next argument holds
+// five file descriptors and the command's tag. The command's path and its Args follow.
 const launcher = "drystone-launcher"
 
 // The launcher runs in init, so that a job does not pay for the initialization of most packages.
@@ -35,7 +37,7 @@ func init() {
 		return
 	}
 	syscall.CloseOnExec(report)
-	_, _ = syscall.Write(report, []byte{0}) // the runtime has started
+	_, _ = syscall.Write(report, []byte{0}) // report that the launcher's Go runtime has started
 	err := cmp.Or(arm(a), arm(b))
 	if tag != 0 {
 		err = cmp.Or(err, setTag(tag))
@@ -104,9 +106,10 @@ func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
 	return nil
 }
 
-// startLauncher passes the descriptors under their own numbers. Cmd.ExtraFiles would replace those
-// that the user passes to the command, as with 3>file. The input cannot be Cmd.Stdin either:
-// package syscall may overwrite the descriptor after the highest one that it is given.
+// startLauncher starts the launcher for cmd, and lets it inherit the descriptors fds under their
+// current numbers. It avoids Cmd.ExtraFiles, which would replace descriptors that the user passes
+// to the command, as with 3>file. The input cannot be passed as Cmd.Stdin either: package syscall
+// may overwrite the descriptor after the highest one that it is given.
 func (g *group) startLauncher(cmd *exec.Cmd, fds [5]int) error {
 	groupsMu.Lock()
 	defer groupsMu.Unlock()

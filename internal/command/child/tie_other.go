@@ -14,7 +14,8 @@ import (
 
 func adoptOrphans() {}
 
-// track sets g.find. Only Linux can list the descendants of a command.
+// track sets g.find to a function that finds nothing, because this package can list the descendants
+// of a command only on Linux.
 func (g *group) track(*syscall.SysProcAttr, bool) error {
 	g.find = func() []int { return nil }
 	return nil
@@ -34,7 +35,7 @@ func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) (err error) {
 		defer groupsMu.Unlock()
 		err := g.start(cmd)
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
-			return 0, failed.Err // as on Linux, StartError gets the bare error number of the exec
+			return 0, failed.Err // as on Linux, StartError gets only the errno of the exec
 		}
 		return g.id, err
 	})

@@ -13,16 +13,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process loses its tag if it resets its limits, as pam_limits does under su and runuser. Its
-// ancestors then identify its job. For an orphan, its environment does. An orphan that has lost
-// that too belongs to the last of the jobs that were running when it started, so ending it cannot
-// affect a job that goes on.
+// A process loses its tag if it resets its limits, as pam_limits does under su and runuser. Its job
+// is then found through its ancestors. If it is an orphan, its job is found through Command.Mark in
+// its environment. An orphan that has lost the mark too may belong to any job that was running when
+// the orphan started. It is attributed to the last of these jobs to end, so that stopping it cannot
+// affect a job that is still running.
 
-// jobStarts has the start time of each running job that has a tag, in ticks. reapMu guards it.
+// jobStarts holds the start time, in ticks since boot, of each running job that has a tag. reapMu
+// guards it.
 var jobStarts = map[*group]uint64{}
 
-// inheritedGroups returns the process groups that belong to no job: that of this process, and those
-// of the descendants that it had before its first job.
+// inheritedGroups returns the process groups that belong to no job: the group of this process, and
+// the groups of any descendants that it had before its first job.
 var inheritedGroups = sync.OnceValue(func() []int {
 	return append(descendantGroups(), unix.Getpgrp())
 })
@@ -65,7 +67,8 @@ func (g *group) ownsUntagged(pid int) bool {
 	return false
 }
 
-// ownsOrphan reports whether a child of this process without a tag belongs to the job.
+// ownsOrphan reports whether process pid belongs to the job. The process has no tag, and its parent
+// is this process.
 func (g *group) ownsOrphan(pid int, s processStat) bool {
 	if slices.Contains(inheritedGroups(), s.group) {
 		return false
