@@ -33,8 +33,9 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// NounArgs is like ExactArgs, for a command whose name may be mistaken for a group, as in
-// `job ack jobs 1`. Its error then suggests the command that was meant.
+// NounArgs is like ExactArgs, for a command that users may mistake for a parent of subcommands, as
+// in `job ack jobs 1`. With too many arguments, its error suggests the top-level command that was
+// meant.
 func NounArgs(names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		err := ExactArgs(names...)(c, args)

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// ContainerSetting names the environment variable that the image sets to true.
+// ContainerSetting is the setting whose environment variable (see App.Env) the container image sets
+// to true.
 const ContainerSetting = "container"
 
 // InContainer reports whether the process runs in the container image.

@@ -16,7 +16,7 @@ import (
 // ClientTLS holds the global flags for TLS.
 type ClientTLS struct {
 	CA, Cert string
-	flags    string // those given on the command line, to repeat in a suggested command
+	flags    string // the TLS flags as given on the command line, for use in a suggested command
 }
 
 func (t *ClientTLS) register(fs *pflag.FlagSet) {
@@ -70,7 +70,7 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 				"To send the token without TLS, omit these flags and unset %s.", g.App.Env("ca"))
 		}
 	}
-	if g.tlsSetup.Config == nil { // a pipe can be read only once
+	if g.tlsSetup.Config == nil { // load once: a file may be a pipe, which cannot be read twice
 		var err error
 		if g.tlsSetup, err = certs.LoadClient(g.TLS.CA, g.TLS.Cert); err != nil {
 			return httpclient.Credentials{}, Errorf("%v", err).WithNext("Check --ca and --client-cert, "+
@@ -82,8 +82,9 @@ func (g *Globals) Credentials() (httpclient.Credentials, error) {
 	}, nil
 }
 
-// CheckTLS returns an error with advice if the TLS settings keep the client from the first node. It
-// ignores all other failures. A command that opens its own connections calls it first.
+// CheckTLS sends a status request to the first node, and returns an error with advice if the
+// request fails because of the TLS settings. It ignores all other failures. A command that opens
+// its own connections calls it first.
 func (g *Globals) CheckTLS(ctx context.Context, c httpclient.Credentials) error {
 	url := g.Servers()[0]
 	_, err := httpclient.Status(ctx, url, c)

@@ -26,8 +26,9 @@ func IsEmptyVariable(name string) bool {
 	return set && value == ""
 }
 
-// warnOfDefaults prints the warnings of a command other than serve, which logs its own. With --json
-// standard error is for the error object alone.
+// warnOfDefaults warns of each flag that was given a zero value that stands for its default (see
+// ZeroMeansDefault). It prints nothing for serve, which logs its own warnings, or with --json,
+// where standard error is reserved for the error object.
 func (g *Globals) warnOfDefaults(c *cobra.Command) {
 	if g.JSON || c.Name() == "serve" {
 		return
@@ -39,7 +40,8 @@ func (g *Globals) warnOfDefaults(c *cobra.Command) {
 	})
 }
 
-// WarnOfEmptyVariables prints a warning if a command that calls a cluster ignores a variable.
+// WarnOfEmptyVariables warns if the environment variable for --endpoints or --timeout is set but
+// empty, and is therefore ignored. It is meant for commands that call a cluster.
 func (g *Globals) WarnOfEmptyVariables(c *cobra.Command) {
 	for _, name := range []string{"endpoints", "timeout"} {
 		if !g.JSON && !c.Root().PersistentFlags().Changed(name) && IsEmptyVariable(g.App.Env(name)) {

@@ -12,18 +12,22 @@ import (
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 )
 
-// Environment directs child processes to the cluster of a client. It is safe for concurrent use.
+// Environment provides the environment variables that point child processes to the same cluster as
+// a client. It is safe for concurrent use.
 type Environment struct {
 	globals *Globals
 	client  *client.Client
 	servers []string
 	warn    func(message string)
 
-	isShared atomic.Bool // the caller's variable names a node that is or was in the client's cluster
+	// isShared is set once the inherited endpoints variable is known to name a node of the client's
+	// cluster. It stays set even if that node leaves the cluster.
+	isShared atomic.Bool
 	warned   atomic.Bool
 }
 
-// NewEnvironment returns the Environment for the client of Call. It calls warn at most once.
+// NewEnvironment returns an Environment for cl, the client that Call provides. The Environment
+// calls warn at most once.
 func (g *Globals) NewEnvironment(cl *client.Client, warn func(message string)) *Environment {
 	return &Environment{globals: g, client: cl, servers: g.Servers(), warn: warn}
 }
@@ -32,8 +36,8 @@ func (g *Globals) NewEnvironment(cl *client.Client, warn func(message string)) *
 // same credentials, from any directory. Call it for each child, after a node has responded to the
 // client. It sends no request.
 //
-// If the caller's environment names nodes of another cluster, the caller means the child to use
-// those. Variables then returns nil, and warns the user.
+// If the endpoints variable that this process inherited names nodes of another cluster, the user
+// wants the child to use those nodes. Variables then returns nil, and warns the user.
 func (e *Environment) Variables() (env []string) {
 	g := e.globals
 	if e.namesOtherNodes() {
@@ -61,15 +65,17 @@ func (e *Environment) Variables() (env []string) {
 	return env
 }
 
-// namesOtherNodes reports whether the caller's variable has endpoints, none of which is known to
-// belong to the client's cluster. Asking them would send the token to another cluster.
+// namesOtherNodes reports whether the inherited endpoints variable is set, and none of its
+// endpoints is known to belong to the client's cluster. It does not contact them to find out,
+// because that could send the token to another cluster.
 func (e *Environment) namesOtherNodes() bool {
 	inherited := nodeconfig.SplitAddresses(os.Getenv(e.globals.App.Env("endpoints")))
 	if len(inherited) == 0 || e.isShared.Load() {
 		return false
 	}
-	// Advertised addresses may belong to another network, as when the client uses a tunnel. Here
-	// they may then lead to another cluster. They count only if the client was given one of them.
+	// The addresses that the members advertise may belong to another network, as when the client uses
+	// a tunnel. From this machine, they may then lead to another cluster. So they count only if the
+	// client's own endpoints include one of them.
 	known := e.servers
 	if advertised := e.client.Advertised(); sharesNode(e.servers, advertised) {
 		known = slices.Concat(known, advertised)
@@ -81,14 +87,16 @@ func (e *Environment) namesOtherNodes() bool {
 	return false
 }
 
-// sharesNode reports whether two lists of endpoints have a node in common, and so one cluster.
+// sharesNode reports whether two lists of endpoints have a node in common, which means that they
+// belong to the same cluster.
 func sharesNode(a, b []string) bool {
 	return slices.ContainsFunc(a, func(x string) bool {
 		return slices.ContainsFunc(b, func(y string) bool { return nodeName(x) == nodeName(y) })
 	})
 }
 
-// nodeName returns one spelling of an endpoint: its host, port and path, without the scheme.
+// nodeName returns the canonical form of an endpoint, for comparisons: its host, port and path,
+// without the scheme.
 func nodeName(endpoint string) string {
 	if url, err := nodeconfig.NodeURL(endpoint); err == nil {
 		_, endpoint, _ = strings.Cut(url, "://")

@@ -42,8 +42,8 @@ type Globals struct {
 
 const defaultTimeout = 10 * time.Second
 
-// NewPace returns the pace for a command's status requests. Its Limit is --timeout, or zero if the
-// user has not set that.
+// NewPace returns the httpclient.Pace that sets the timeouts of a command's status requests. Its
+// Limit is --timeout, or zero if the user has not set a timeout.
 func (g *Globals) NewPace() *httpclient.Pace {
 	if !g.timeoutGiven && g.Timeout == defaultTimeout {
 		return &httpclient.Pace{}

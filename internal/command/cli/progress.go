@@ -15,7 +15,7 @@ import (
 const progressInterval = 250 * time.Millisecond
 
 // Progress shows on standard error how many bytes a long command has processed. It shows nothing
-// unless that is a terminal.
+// unless standard error is a terminal.
 type Progress struct {
 	bytes   atomic.Int64
 	percent atomic.Uint64
@@ -61,7 +61,8 @@ func StartProgress(c *cobra.Command, activity string) *Progress {
 	return p
 }
 
-// SetPercent shows how much of the work is done, unless that is 0.
+// SetPercent sets the percentage of the work that is done. The progress line omits a percentage of
+// 0.
 func (p *Progress) SetPercent(percent uint64) { p.percent.Store(percent) }
 
 // Add counts bytes. It is safe for concurrent use.

@@ -11,7 +11,7 @@ import (
 // shellLine is an unfinished command line of bash or zsh.
 type shellLine struct {
 	words []string // without quotes; the last one is at the cursor, and may be empty
-	quote byte     // the quote that is open at the cursor; 0: none
+	quote byte     // the quote character that is open at the cursor, or 0 if none is
 }
 
 var shellVariable = regexp.MustCompile(`^\$([A-Za-z_]\w*|\{[A-Za-z_]\w*\})`)
@@ -36,7 +36,7 @@ func splitLine(line string, getenv func(string) string) (l shellLine) {
 			word = append(word, c)
 		case l.quote == 0 && (c == '\'' || c == '"'):
 			l.quote = c
-		case c == '\\' && i+1 == len(line): // the escaped character is yet to come
+		case c == '\\' && i+1 == len(line): // the user has not typed the escaped character yet
 		case c == '\\' && line[i+1] == '\n':
 			i++
 			continue
@@ -55,8 +55,8 @@ func splitLine(line string, getenv func(string) string) (l shellLine) {
 	return l
 }
 
-// complete returns what readline must append to the line so that its last word is name. ok is
-// false if the word is no prefix of name.
+// complete returns the text that readline must append to the line to complete its last word to
+// name. ok is false if that word is not a prefix of name.
 func (l shellLine) complete(name string) (text string, ok bool) {
 	rest, ok := strings.CutPrefix(name, l.words[len(l.words)-1])
 	quote := string(l.quote)
@@ -64,7 +64,7 @@ func (l shellLine) complete(name string) (text string, ok bool) {
 	case '\'':
 		text = strings.ReplaceAll(rest, `'`, `'\''`)
 	case '"':
-		// History expansion takes an exclamation mark within double quotes, too.
+		// The shell's history expansion treats an exclamation mark as special even within double quotes.
 		text = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`", `!`, `"\!"`).Replace(rest)
 	default:
 		for _, r := range rest {
@@ -75,8 +75,8 @@ func (l shellLine) complete(name string) (text string, ok bool) {
 		}
 		return text, ok
 	}
-	// Readline drops a quote at the start of the text, and does not close the quote after a text
-	// that ends with one.
+	// Readline drops a quote character at the start of the text, and does not add the closing quote if
+	// the text ends with a quote character. Double the quote in both cases.
 	if strings.HasSuffix(text, quote) {
 		text += quote
 	}

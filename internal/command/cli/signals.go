@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// SignalDebounce is how long after a signal another one counts as the same signal. timeout(1) and
-// other tools signal the process and then its group.
+// SignalDebounce is the interval within which a second signal counts as a duplicate of the first.
+// timeout(1) and other tools send two: one to the process, and then one to its process group.
 const SignalDebounce = 100 * time.Millisecond
 
 // Interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP. A second signal

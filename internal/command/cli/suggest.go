@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UnknownCommand returns the usage error for arguments whose first is not a subcommand of c. The
-// error suggests the commands that the user may have meant.
+// UnknownCommand returns the usage error for a command line in which args[0] is not a subcommand of
+// c. The error suggests the commands that the user may have meant.
 func UnknownCommand(c *cobra.Command, args []string) *Failure {
 	if c.HasParent() {
 		return Usagef("unknown command %q%s", args[0], didYouMean(suggestInGroup(c, args[0])))
@@ -23,7 +23,8 @@ func didYouMean(commands []string) string {
 	return "; did you mean " + strings.Join(commands, " or ") + "?"
 }
 
-// synonymPrefix begins the keys under which the root command's annotations hold App.Synonyms.
+// synonymPrefix is the prefix of the annotation keys under which the root command stores
+// App.Synonyms.
 const synonymPrefix = "synonym:"
 
 func synonymAnnotations(synonyms map[string]string) map[string]string {
@@ -39,8 +40,8 @@ func lookUpSynonym(c *cobra.Command, word string) string {
 	return c.Root().Annotations[synonymPrefix+strings.ToLower(word)]
 }
 
-// suggestInGroup returns suggestions for a name after a group such as stack. It never suggests a
-// command of another group: `stack remove` does not mean `member remove`.
+// suggestInGroup returns suggestions for an unknown name after a parent command, such as stack. It
+// never suggests a subcommand of another parent: `stack remove` does not mean `member remove`.
 func suggestInGroup(group *cobra.Command, name string) []string {
 	if top := suggestTopLevel(group, name); top != nil {
 		return top
@@ -51,7 +52,9 @@ func suggestInGroup(group *cobra.Command, name string) []string {
 	return similarNames(group, name)
 }
 
-// suggestTopLevel returns the top-level command with a name or synonym, unless that is c itself.
+// suggestTopLevel suggests the top-level command that is called name, or that has name as a
+// synonym. It returns nil if there is none, or if that command is c itself. It also ignores a
+// synonym for a parent command or its subcommands.
 func suggestTopLevel(c *cobra.Command, name string) []string {
 	if top := subcommand(c.Root(), name); top != nil && top != c {
 		return []string{top.CommandPath()}
@@ -84,7 +87,8 @@ func suggestAtTop(root *cobra.Command, args []string) []string {
 	if len(args) == 1 || isMistyped {
 		return similar
 	}
-	// The first word may be meant as a group, as in `stacks list`, `queue work` and `key put`.
+	// The user may have meant the first word as a parent command, as in `stacks list`, `queue work`
+	// and `key put`.
 	if nested := nestedCommands(candidates, args[1]); nested != nil {
 		return nested
 	}
@@ -100,7 +104,8 @@ func suggestAtTop(root *cobra.Command, args []string) []string {
 	return similar
 }
 
-// nestedCommands returns "GROUP NAME" for each of the groups that has a subcommand with that name.
+// nestedCommands returns "PARENT NAME" for each parent command in groups that has a subcommand
+// called name.
 func nestedCommands(groups []*cobra.Command, name string) (paths []string) {
 	for _, group := range groups {
 		if subcommand(group, name) != nil {
@@ -110,13 +115,13 @@ func nestedCommands(groups []*cobra.Command, name string) (paths []string) {
 	return paths
 }
 
-// similarNames returns the subcommands of c of which name may be a typo or a prefix.
+// similarNames returns the names of c's subcommands that are close to name, or begin with it.
 func similarNames(c *cobra.Command, name string) []string {
 	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
 	return c.SuggestionsFor(name)
 }
 
-// subcommand returns the visible subcommand of c with a name, or nil.
+// subcommand returns the visible subcommand of c that is called name, or nil.
 func subcommand(c *cobra.Command, name string) *cobra.Command {
 	for _, sub := range c.Commands() {
 		if sub.Name() == name && sub.IsAvailableCommand() {

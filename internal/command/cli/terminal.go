@@ -60,8 +60,8 @@ func (t *terminal) flush() {
 	}
 }
 
-// Terminal returns the terminal that w writes to, or nil. Writes to the result are not escaped: it
-// is for the program's own colours and progress lines.
+// Terminal returns the terminal that w writes to, or nil. Writes to the returned file bypass the
+// escaping of control characters, so it is meant for the program's own colours and progress lines.
 func Terminal(w io.Writer) *os.File {
 	switch w := w.(type) {
 	case *output:
