@@ -14,9 +14,10 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A leader of release 0.6 does not report which voters are available, and no leader does so through
-// another node before cluster version 8. This command then watches the leader's list of members by
-// itself. Under load, a healthy follower needs a moment for the entries that the first list shows.
+// Timing of watchAvailability, which polls the leader's list of members if the statuses do not
+// include the availability of the voters. A leader of release 0.6 never reports it, and before
+// cluster version 8, no leader reports it through another node. One poll is not enough: under load,
+// even a healthy follower needs a moment to receive the entries that the first list shows.
 const (
 	watchBackoff = 100 * time.Millisecond
 	watchTimeout = 2 * time.Second
@@ -37,7 +38,8 @@ func (o *ClusterView) fetchAvailability(ctx context.Context, g *cli.Globals) {
 	}
 }
 
-// upButUnavailable returns the voters that run, but would not help a write.
+// upButUnavailable returns the voters that are running but cannot help to commit a write, for
+// example because they are behind or stopping.
 func (o *ClusterView) upButUnavailable() health.Availabilities {
 	voters := health.Availabilities{}
 	for _, n := range o.Nodes {
@@ -49,7 +51,7 @@ func (o *ClusterView) upButUnavailable() health.Availabilities {
 	return voters
 }
 
-// adviseUnavailable returns a step for each voter that runs, but would not help a write.
+// adviseUnavailable returns advice for the voters that upButUnavailable lists.
 func (o *ClusterView) adviseUnavailable() (steps []string) {
 	voters := o.upButUnavailable()
 	for _, id := range voters.Unavailable() {
@@ -76,8 +78,8 @@ func reportedAvailability(rows []api.MemberStatus) health.Availabilities {
 	return voters
 }
 
-// watchAvailability lists the members until no voter is behind, or watchTimeout is over. It returns
-// nil if no list can be had.
+// watchAvailability polls the list of members until no voter is behind, or watchTimeout has passed,
+// and returns the availability of each voter. It returns nil if it cannot fetch any list.
 func (o *ClusterView) watchAvailability(
 	ctx context.Context, g *cli.Globals,
 ) (voters health.Availabilities) {

@@ -13,11 +13,13 @@ import (
 // Behind a proxy, or outside the cluster's network, the status command cannot reach each node. It
 // then relies on what the nodes that do answer report about the others.
 
-// reportDelay gives the nodes time to notice that a peer has just exited.
+// reportDelay is how long askIndirectly waits before it fetches reports, so that the nodes have
+// time to notice a peer that has just exited.
 const reportDelay = 150 * time.Millisecond
 
-// recentContact is how recently a node of release 0.2 must have heard from a member for that member
-// to count as responding. It is shorter than the time for which this command waits for a node.
+// recentContact applies to reports from release 0.2, which lack Responding. A member counts as
+// responding if the reporting node's last contact with it is more recent than this. It is shorter
+// than this command's timeout for a node's status.
 const recentContact = time.Second
 
 // observeWithRetries is like observe, but retries while no node answers and the attempts fail
@@ -34,8 +36,9 @@ func observeWithRetries(ctx context.Context, g *cli.Globals) (o *ClusterView) {
 	return o
 }
 
-// dropDuplicates leaves out the unreachable addresses of a member that is already listed. A node
-// that answers through a proxy is also asked, in vain, at the address that it advertises.
+// dropDuplicates removes the entries of o.Nodes for unreachable addresses of a member that has
+// another entry. They arise when a node answers through a proxy: the command also tries the address
+// that the node advertises, and fails.
 func (o *ClusterView) dropDuplicates() {
 	listed := map[uint64]bool{}
 	for _, n := range o.Nodes {
@@ -55,8 +58,9 @@ func (o *ClusterView) hasUnreachedMembers() bool {
 	})
 }
 
-// askIndirectly fills in the members that did not answer: with their own status if a proxy passes a
-// request on to them, and otherwise with what the leader, or else any node, reports about them.
+// askIndirectly fills in the members that did not answer. A member gets its own status if a proxy
+// forwards a request to it. Otherwise askIndirectly uses the leader's report about the member, or
+// failing that, any other node's report.
 func (o *ClusterView) askIndirectly(ctx context.Context, g *cli.Globals) {
 	if !o.hasUnreachedMembers() {
 		return
@@ -77,8 +81,9 @@ func (o *ClusterView) askIndirectly(ctx context.Context, g *cli.Globals) {
 	}
 }
 
-// askAgain refreshes the status of each node that has answered. An address that no member
-// advertises may be a load balancer, so it is asked until each member has had its turn.
+// askAgain fetches the status again from each address that has answered, as long as some member has
+// not been reached. An address that no member advertises may be a load balancer, so askAgain tries
+// it up to twice for each node, in order to reach every member behind it.
 func (o *ClusterView) askAgain(ctx context.Context, g *cli.Globals) {
 	credentials, _ := g.Credentials() // a node has answered, so they are valid
 	for _, answered := range slices.Clone(o.Nodes) {
@@ -133,8 +138,9 @@ func (o *ClusterView) fetchReports(ctx context.Context, g *cli.Globals) (
 	return reports
 }
 
-// withResponding returns the members that a node has reported. Release 0.2 never sets Responding,
-// so for such a node it is derived from the time of the last contact.
+// withResponding returns the members that the node reporter has listed, with Responding filled in.
+// Release 0.2 never sets that field, so if no member has it, withResponding derives it from the
+// time of the last contact.
 func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberStatus {
 	if slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Responding }) {
 		return members

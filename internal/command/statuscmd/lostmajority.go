@@ -9,16 +9,18 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// Replacing a member is a membership change, and needs a majority of voters that have their data.
-// Without one, only recover helps. It can lose acknowledged writes, so it is advised only once the
-// voters themselves have reported that too few of them have data.
+// Replacing a member is a membership change, so it needs a majority of voters that still have their
+// data. Without such a majority, only `drystone recover` helps. That command can lose acknowledged
+// writes, so it is advised only once the voters themselves have reported that too few of them have
+// data.
 
 // LostDataHint is the advice for a majority that does not respond, and so may still have its data.
 const LostDataHint = "Keep all data directories. If some are lost for good, see " +
 	"docs/operate/lost-nodes.md."
 
-// IsWithoutData reports whether a voter responds, but with an empty or damaged directory. A node is
-// also quarantined after its removal, or when an error has stopped it, and then still has its data.
+// IsWithoutData reports whether n is a voter that responds, but whose data directory is empty or
+// damaged. Quarantine alone does not prove that: a node is also quarantined after its removal, or
+// when an error has stopped it, and then it still has its data.
 func (n *NodeView) IsWithoutData() bool {
 	return n.Voter && n.IsQuarantined() &&
 		(n.Status.ClusterID == "" || strings.Contains(n.Status.Reason, "is damaged"))
@@ -29,8 +31,9 @@ func (n *NodeView) IsQuarantined() bool {
 	return n.Status != nil && n.Status.Health == api.HealthQuarantined
 }
 
-// lacksMajority reports whether too few voters are running with their data. If lost is true,
-// starting the unreachable ones would not be enough.
+// lacksMajority reports in lacks whether too few voters are running with their data to form a
+// majority. lost is true if so many voters have lost their data that starting the unreachable ones
+// would not restore a majority.
 func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 	var voters, down, withoutData int
 	for _, n := range o.Nodes {
@@ -45,15 +48,17 @@ func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 		voters++
 	}
 	spare := (voters - 1) / 2 // the voters that a majority can do without
-	// An empty node lists the nodes of its --cluster flag, and the cluster may have other voters.
+	// A node with an empty directory lists only the nodes of its --cluster flag, and the cluster may
+	// have other voters. So the voters are known only if some node has a cluster ID.
 	knowsVoters := o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })
 	return withoutData+down > spare, withoutData > spare && knowsVoters
 }
 
-// replaceAdvice matches a sentence that advises member replace.
+// replaceAdvice matches a sentence that advises the command `member replace`.
 var replaceAdvice = regexp.MustCompile("\\. [^.]*`[^`]*member replace[^`]*`[^.]*")
 
-// dropReplaceAdvice removes that advice from the reasons that the nodes report.
+// dropReplaceAdvice removes the advice to run `member replace` from the reasons that the nodes
+// report. That command cannot succeed without a majority.
 func (o *ClusterView) dropReplaceAdvice() {
 	for _, n := range o.Nodes {
 		if n.Status != nil {
@@ -74,7 +79,8 @@ func (o *ClusterView) adviseRecover() string {
 		". If an intact directory still exists, start its node with it. Otherwise " + RecoverSteps()
 }
 
-// RecoverSteps returns the end of a sentence, with the first steps of a recovery.
+// RecoverSteps returns the first steps of a recovery, worded as the end of a sentence that the
+// caller begins.
 func RecoverSteps() string {
 	return "stop all nodes, and run `" + cli.Program() + " recover DIR` on each data directory " +
 		"that is left: it changes nothing, and prints the next steps."

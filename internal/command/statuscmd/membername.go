@@ -27,8 +27,8 @@ func parseNode(text string) (id uint64, name string, err error) {
 	return id, "", nil
 }
 
-// resolveNodeID returns the node ID that an argument stands for. It asks the leader for the ID of
-// a name.
+// resolveNodeID returns the node ID that the argument text stands for. If text is a member's name,
+// it looks up the ID in the leader's list of members.
 func resolveNodeID(g *cli.Globals, c *cobra.Command, text string) (uint64, error) {
 	id, name, err := parseNode(text)
 	if name == "" {
@@ -52,7 +52,8 @@ func resolveNodeID(g *cli.Globals, c *cobra.Command, text string) (uint64, error
 	return id, err
 }
 
-// addMember runs `member add`. node is an ID, a name, or 0 for whichever node waits at the address.
+// addMember implements `member add`. node is an ID, a name, or "0" to add whichever node is waiting
+// at address.
 func addMember(g *cli.Globals, c *cobra.Command, node, address string) error {
 	id, name, err := parseNode(node)
 	if err != nil && node != "0" {

@@ -19,7 +19,8 @@ func (n *NodeView) learnerRole() string {
 	return "learner"
 }
 
-// countNonVoters returns a clause for the verdict, or "" if the cluster has no non-voter.
+// countNonVoters returns a clause such as "1 of 2 non-voters available" for the verdict's reason,
+// or "" if the cluster has no non-voter.
 func (o *ClusterView) countNonVoters() string {
 	var all, up int
 	for _, n := range o.Nodes {

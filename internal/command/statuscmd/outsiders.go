@@ -12,13 +12,14 @@ const outsiderAdvice = "If the missing nodes belong in the cluster, restart them
 	"Otherwise, correct --endpoints and --cluster."
 
 // isOutsider reports whether a node has responded, but has never been admitted to a cluster. A
-// removed node is not an outsider: it may run on until its operator stops it.
+// removed node, which may keep running until its operator stops it, is not an outsider.
 func (n NodeView) isOutsider() bool {
 	return n.Status != nil && n.Status.ClusterID == "" && !n.Voter && !n.Learner
 }
 
-// hasFormedPartly reports whether the cluster lacks nodes that are configured as its founders.
-// Either such a node has responded, or the only member reports that it is alone.
+// hasFormedPartly reports whether the cluster has formed without some nodes that are configured as
+// its founding members. There are two signs of this: such a node has responded and is not a member,
+// or the cluster's only member warns that it is alone.
 func (o *ClusterView) hasFormedPartly() bool {
 	isAlone := func(w warning.Warning) bool { return w.Kind == warning.NodeAlone }
 	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {

@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// logProgram is the Status.Version of a node of drystone.OpenLog or drystone.OpenDiskLog.
+// logProgram is the Status.Version that a node reports if drystone.OpenLog or drystone.OpenDiskLog
+// started it.
 const logProgram = "log"
 
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the
@@ -30,8 +31,9 @@ func (o *ClusterView) formatData() string {
 	return ""
 }
 
-// QuotaWarning fetches the status of every node. It returns a line that warns of a quota well above
-// its share of the memory of the smallest node, or "".
+// QuotaWarning fetches the status of every node, and finds the node with the least memory. It
+// returns a warning if quota is well above the share of that memory that data may take (see
+// gateway.QuotaShare), and otherwise "".
 func QuotaWarning(ctx context.Context, g *cli.Globals, quota uint64) string {
 	share := g.App.API.QuotaShare()
 	var smallest *api.Status
@@ -49,7 +51,8 @@ func QuotaWarning(ctx context.Context, g *cli.Globals, quota uint64) string {
 		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(share.Of(smallest.MemoryBytes)))
 }
 
-// adviseMemory returns the steps for voters whose health is memory_full.
+// adviseMemory returns the advice for voters whose health is memory_full. command is the command
+// line up to the subcommand, for use in a suggested command.
 func (o *ClusterView) adviseMemory(command string) (steps []string) {
 	var fullHeaps []uint64
 	atQuota := false

@@ -9,14 +9,15 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A node without a status need not be down. Perhaps nobody has tried to reach it, or it is running
-// and rejects the caller. This file tells these causes apart. Some of them show only in the reason
-// of another node's status, whose wording is the same in all releases.
+// A node for which this command has no status is not necessarily down. Perhaps neither the command
+// nor another node has tried to reach it, or it is running and rejects the caller. This file
+// distinguishes these cases. Some of them show only in the Reason text of another node's status,
+// which is worded the same in all releases.
 
-// notAsked is the error of a member that this command could not ask.
+// notAsked is the NodeView.Error of a member to which this command could not send a request.
 const notAsked = "not asked, because its HTTP address is not known"
 
-// Parts of a node's reason.
+// Substrings that this file looks for in the Reason of a node's status.
 const (
 	awaitsFounders = "bootstrap is waiting for " // the node dials the other founders
 	wasRejected    = " rejected this node: "     // after "node N"
@@ -35,9 +36,11 @@ func (o *ClusterView) anyReason(part string) bool {
 	return o.anyStatus(func(s *api.Status) bool { return strings.Contains(s.Reason, part) })
 }
 
-// markUnknown marks the nodes whose silence means nothing, because no node that has answered tries
-// to reach them. This command's own failure to connect counts, unless a node has been rejected:
-// then members are running, and their HTTP addresses may only be out of this command's reach.
+// markUnknown sets Unknown on each node that has no status, but for which nothing shows that it is
+// down. That requires that none of the nodes that answered tries to connect to its peers. If this
+// command has itself failed to connect to a node, the node counts as down, unless some node reports
+// that a member has rejected it. In that case members are running, and their HTTP addresses may
+// merely be unreachable from here.
 func (o *ClusterView) markUnknown() {
 	if o.anyStatus(dialsPeers) {
 		return
@@ -64,7 +67,9 @@ func (o *ClusterView) unknownVoters() (ids []uint64) {
 	return ids
 }
 
-// judgeUnknown returns the verdict on a cluster with unknown voters, which may well have a leader.
+// judgeUnknown returns the verdict and its reason for a cluster in which some voters are marked
+// Unknown. Such a cluster may well have a leader, so the verdict is "degraded" unless too many
+// voters have lost their data.
 func (o *ClusterView) judgeUnknown() (verdict, reason string) {
 	verdict = "degraded"
 	if _, lost := o.lacksMajority(); lost {
@@ -80,8 +85,8 @@ func (o *ClusterView) judgeUnknown() (verdict, reason string) {
 	return verdict, reason
 }
 
-// hasMismatch reports whether a node has answered another node's dial with TLS settings that do
-// not fit. Such a node is running, and a restart with the same flags changes nothing.
+// hasMismatch reports whether another node has connected to node id, and found that their TLS
+// settings do not match. Node id is then running, and a restart with the same flags would not help.
 func (o *ClusterView) hasMismatch(id uint64) bool {
 	return o.anyStatus(func(s *api.Status) bool {
 		return slices.ContainsFunc(s.Members, func(m api.MemberStatus) bool {
@@ -90,8 +95,8 @@ func (o *ClusterView) hasMismatch(id uint64) bool {
 	})
 }
 
-// adviseRunning returns the advice for the voters that have no status but may be running, and for
-// nodes whose TLS settings keep them apart.
+// adviseRunning returns the advice for voters that have no status but may be running, and for nodes
+// that cannot connect to each other because of their TLS settings.
 func (o *ClusterView) adviseRunning() (steps []string) {
 	if o.anyReason(peerMismatch) {
 		steps = append(steps, "The nodes' TLS settings keep them apart. Give all nodes valid "+
@@ -115,6 +120,7 @@ func (o *ClusterView) adviseRunning() (steps []string) {
 	return steps
 }
 
-// rejectionAdvice is the advice for a node that TLS or the token keeps this command from reading.
+// rejectionAdvice is the advice for a node whose status this command cannot read because of its TLS
+// settings or its token.
 const rejectionAdvice = "Check the scheme and host name in --endpoints, and this command's --ca, " +
 	"certificate and token."

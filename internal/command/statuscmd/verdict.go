@@ -101,7 +101,8 @@ func (o *ClusterView) judge() {
 		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, down, count,
 			formatTolerance(available-majority))
 		for _, problem := range unhealthy {
-			if !strings.HasSuffix(problem, down) { // the leader reports the same voters
+			// Skip a problem that ends with the clause in down: the leader's status names the same voters.
+			if !strings.HasSuffix(problem, down) {
 				o.Reason += "; " + problem
 			}
 		}
@@ -160,8 +161,8 @@ func formatTolerance(n int) string {
 	return "can tolerate " + words.Plural(n, "failure")
 }
 
-// clusterMismatch returns one node of each cluster if the nodes report different cluster IDs, and
-// otherwise nil.
+// clusterMismatch returns nil unless the nodes report different cluster IDs. In that case it
+// returns one phrase for each cluster, which names the cluster and one of its nodes.
 func (o *ClusterView) clusterMismatch() (out []string) {
 	seen := map[string]bool{}
 	for _, n := range o.Nodes {

@@ -17,8 +17,10 @@ func (o *ClusterView) compareNodes() []string {
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
-// tokensWarning returns a warning if the nodes have different tokens in force. Only an admin gets
-// the digests. If one node sends a digest, a node that sends none or rejects the token differs too.
+// tokensWarning returns a warning if the nodes accept different sets of tokens, and otherwise "".
+// It compares the digests of their tokens, which nodes send only to an admin. If any node sends a
+// digest, then a node that sends none, or that rejects this command's token, also counts as
+// different.
 func (o *ClusterView) tokensWarning() string {
 	var kinds []string
 	nodes, isAdmin := map[string][]uint64{}, false
@@ -48,9 +50,10 @@ func (o *ClusterView) tokensWarning() string {
 		"revoked token may still work on some of them. Copy the same tokens file to every node"
 }
 
-// oldClusterWarning returns a warning if a node with restored data waits for nodes that still run
-// in another cluster. Only its reason shows this; see members.CheckOrigin. The operator may have
-// meant to fix one node, or to restore the cluster, so the way that loses no write comes first.
+// oldClusterWarning returns a warning if a node with restored data is waiting for nodes that still
+// run in the old cluster. Only the Reason in that node's status shows this; see
+// members.CheckOrigin. The operator may have meant to fix one node, or to restore the whole
+// cluster. The warning gives the steps for both, and begins with the option that loses no writes.
 func (o *ClusterView) oldClusterWarning() string {
 	var restored []uint64
 	var commands []string
@@ -72,8 +75,8 @@ func (o *ClusterView) oldClusterWarning() string {
 		"their directories away, and start them again: those writes will be lost"
 }
 
-// diverged describes two nodes, other than non-voters, whose states differ. It returns "" if there
-// are none.
+// diverged returns a description of the first two nodes that have different states at the same
+// applied index, or "" if there are none. It ignores non-voters.
 func (o *ClusterView) diverged() string {
 	for i, a := range o.Nodes {
 		for _, b := range o.Nodes[i+1:] {
@@ -85,8 +88,8 @@ func (o *ClusterView) diverged() string {
 	return ""
 }
 
-// compareStates describes two nodes with the same applied index but different state hashes, and
-// otherwise returns "".
+// compareStates returns a description of the difference if a and b have the same applied index but
+// different state hashes, and otherwise "".
 func compareStates(a, b NodeView) string {
 	if a.Status == nil || b.Status == nil || a.Status.Applied != b.Status.Applied ||
 		a.Status.StateHash == b.Status.StateHash || a.Status.Applied == 0 {
