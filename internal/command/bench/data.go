@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// The temporary data of a run is one stack, and keys whose names begin with the stack's.
+// The temporary data of a run consists of one stack, and of keys whose names begin with the name of
+// that stack.
 
 func (r *run) stackPath() string { return "/v1/stacks/" + r.name }
 func (r *run) keyPath() string   { return "/v1/kv/" + r.name + "-" + Number }
@@ -33,7 +34,7 @@ func (r *run) newRequest(op Operation, connection int) *Request {
 	}
 }
 
-// createData creates what the pops and gets need.
+// createData creates the stack if the run has pops, and the keys if it has gets.
 func (r *run) createData(ctx context.Context) error {
 	if r.Mix[Pop] > 0 {
 		if err := r.sendEach(ctx, 1, "PUT", r.stackPath(), nil, ""); err != nil {
@@ -73,8 +74,8 @@ func (r *run) abort(cause error) error {
 	return cause
 }
 
-// sendEach sends a request for each number below count, on several connections. It stops at the
-// first failure, other than one with the code harmless.
+// sendEach sends count requests, numbered from 0, on up to 64 connections. It stops at the first
+// failure and returns it, but ignores failures whose error code equals harmless.
 func (r *run) sendEach(
 	ctx context.Context, count int, method, path string, body []byte, harmless string,
 ) error {

@@ -7,12 +7,13 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// maxLatency is the longest latency that Latencies tells apart. A run is never longer.
+// maxLatency is the longest latency that Latencies can record; longer ones are clamped to it. No
+// run lasts longer.
 const maxLatency = 48 * time.Hour
 
 // Latencies is an HDR histogram of durations, with three significant digits and a resolution of one
-// microsecond. It is safe for concurrent use: it takes 230 KB, too much for each connection to have
-// its own.
+// microsecond. It is safe for concurrent use, so that connections can share it: at 230 KB, it is
+// too large for each connection to have its own.
 type Latencies struct {
 	mu        sync.Mutex
 	histogram *hdrhistogram.Histogram

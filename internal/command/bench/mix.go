@@ -27,7 +27,8 @@ func (o Operation) String() string { return operationNames[o] }
 // Mix has the weight of each operation. The zero value sends only pushes.
 type Mix [operationCount]int
 
-// maxWeight bounds the length of a mix's cycle.
+// maxWeight is the largest weight of an operation. It bounds the length of the slice that Mix.cycle
+// returns, which is the sum of the weights.
 const maxWeight = 1000
 
 // ParseMix parses a list such as "put=1,get=9". An operation without a weight has the weight 1.

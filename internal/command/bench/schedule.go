@@ -7,10 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// schedule hands out the start times of rate requests a second, from start until end, each when it
-// is due and a connection is free. A late request keeps its start time, so a stall counts against
-// every request that it delays. schedule closes due at the end, and returns the number of requests
-// that no connection had taken by then.
+// schedule paces a run at rate requests per second, from start until end. It sends each request's
+// scheduled start time on due, once that time has come and a connection is free to receive it. A
+// late request keeps its scheduled time, so a stall adds to the latency of every request that it
+// delays. At the end, schedule closes due, and returns the number of requests that were due but
+// that no connection had taken.
 func schedule(ctx context.Context, rate int, start, end time.Time, due chan<- time.Time) int {
 	defer close(due)
 	ctx, cancel := context.WithDeadline(ctx, end)
@@ -29,8 +30,8 @@ func schedule(ctx context.Context, rate int, start, end time.Time, due chan<- ti
 	}
 }
 
-// sleepUntil reports whether the time came before ctx ended. It sleeps in the kernel, because a Go
-// timer is up to a millisecond late, which would count as latency.
+// sleepUntil sleeps until at and returns true, or returns false if ctx ends first. It sleeps in a
+// system call, because a Go timer fires up to a millisecond late, which would count as latency.
 func sleepUntil(ctx context.Context, at time.Time) bool {
 	const checkEvery = 20 * time.Millisecond
 	for left := time.Until(at); left > 0; left = time.Until(at) {

@@ -42,7 +42,7 @@ func (w *worker) work(ctx context.Context) {
 }
 
 // send sends requests until the run ends or the connection fails, and reports whether the run has
-// ended. No request is in flight then.
+// ended. When it returns true, no request is in flight.
 func (w *worker) send(ctx context.Context, c *Conn) (ended bool) {
 	for start := time.Now(); ; {
 		if w.due != nil {
@@ -72,9 +72,9 @@ func (w *worker) send(ctx context.Context, c *Conn) (ended bool) {
 	}
 }
 
-// fail counts an error and backs off, so that a node that refuses at once does not get too many
-// requests. An interruption ends the measurement, and also fails the dials that are under way, so
-// later errors do not count.
+// fail counts an error and backs off, so that a node that rejects requests at once is not flooded.
+// It does nothing once ctx is cancelled: an interruption ends the measurement, and itself makes the
+// dials in progress fail.
 func (w *worker) fail(ctx context.Context, code string) {
 	if ctx.Err() != nil {
 		return
