@@ -44,8 +44,8 @@ func Help(c *cobra.Command, width int) string {
 	return strings.Join(sections, "\n")
 }
 
-// commandRows returns the subcommands of c that are in a group. The names are padded, so that all
-// groups have the same columns.
+// commandRows returns a table row for each visible subcommand of c in the cobra group groupID. The
+// names are padded, so that the tables of all groups line up.
 func commandRows(c *cobra.Command, groupID string) (rows []row) {
 	for _, sub := range c.Commands() {
 		if sub.GroupID == groupID && (sub.IsAvailableCommand() || sub.Name() == "help") {
@@ -59,7 +59,7 @@ func optionRows(options []option) (rows []row) {
 	for _, o := range options {
 		indent := "  "
 		if strings.HasPrefix(o.synopsis, "--") {
-			indent += "    " // the place of a shorthand, such as "-h, "
+			indent += "    " // leave space for a shorthand, such as "-h, "
 		}
 		rows = append(rows, row{indent + o.synopsis, o.description})
 	}

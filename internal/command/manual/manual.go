@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Pages returns a page of section 1 for root and for each visible command below it. The keys are
-// file names, such as drystone-member-add.1. The pages contain no date, so that builds are
+// Pages returns a man page of section 1 for root and for each visible command below it. The keys
+// are file names, such as drystone-member-add.1. The pages contain no date, so that builds are
 // reproducible.
 func Pages(root *cobra.Command, version string) map[string]string {
 	pages := map[string]string{}
@@ -87,7 +87,8 @@ func (p *page) writeProse(text string) {
 	}
 }
 
-// writeOptions writes a section with a subsection for each group, if there are any.
+// writeOptions writes a section that lists the flags, with a subsection for each group of flags
+// that has a title. It writes nothing if groups is empty.
 func (p *page) writeOptions(title string, groups []optionGroup) {
 	if len(groups) == 0 {
 		return
@@ -110,7 +111,7 @@ func escape(text string) string {
 		switch name, special := glyphs[r]; {
 		case special:
 			b.WriteString(name)
-		case r == '.' && (i == 0 || text[i-1] == '\n'): // would begin a request
+		case r == '.' && (i == 0 || text[i-1] == '\n'): // roff would read the line as a directive
 			b.WriteString(`\&.`)
 		case r > '~':
 			fmt.Fprintf(&b, `\[u%04X]`, r)
@@ -121,7 +122,8 @@ func escape(text string) string {
 	return b.String()
 }
 
-// glyphs has the ASCII characters that roff interprets, or replaces with typographic ones.
+// glyphs maps ASCII characters to their roff escapes. Unescaped, roff would interpret these
+// characters, or replace them with typographic ones.
 var glyphs = map[rune]string{
 	'\\': `\e`, '-': `\-`, '\'': `\(aq`, '`': `\(ga`, '"': `\(dq`, '^': `\(ha`, '~': `\(ti`,
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// minShared is the number of commands from which a flag that they all have is described only once.
+// minShared is the threshold for shared flags: if at least this many commands have an identical
+// flag, the reference describes it only once, in a section of its own.
 const minShared = 3
 
 // Markdown returns a reference of all visible commands below root and of their flags, as sections

@@ -10,13 +10,15 @@ import (
 
 // The annotations of a command that control how its flags are listed.
 const (
-	// groupsAnnotation has a line for each group: the title, a tab, and the names of its flags.
+	// groupsAnnotation holds one line for each group of flags: the title, a tab, and the names of the
+	// flags.
 	groupsAnnotation    = "manual.groups"
 	noGlobalsAnnotation = "manual.no-globals"
 )
 
-// GroupFlags lists the named flags of c under a title, in the given order, after the groups of
-// earlier calls. It skips the names that c lacks. Flags that are in no group are listed last.
+// GroupFlags makes the help of c list the named flags under a title, in the given order, after the
+// groups of earlier calls. It skips names that are not flags of c. Flags that are in no group are
+// listed last.
 func GroupFlags(c *cobra.Command, title string, names ...string) {
 	line := title + "\t" + strings.Join(names, " ") + "\n"
 	annotate(c, groupsAnnotation, c.Annotations[groupsAnnotation]+line)
@@ -36,7 +38,8 @@ func annotate(c *cobra.Command, key, value string) {
 // option is a visible flag as the help shows it.
 type option struct{ name, synopsis, description string }
 
-// optionGroup is a list of at least one option. The title is empty if the command has no groups.
+// optionGroup is a non-empty list of options that appear under one title. The title is empty if the
+// command does not group its flags.
 type optionGroup struct {
 	title   string
 	options []option
@@ -47,8 +50,8 @@ func options(flags *pflag.FlagSet) (all []option) {
 		if f.Hidden {
 			return
 		}
-		// Only pflag's own formatting decides whether a default is shown. Its line for a flag has two
-		// columns: the names with the type of the value, and the description.
+		// Let pflag format the flag, because only pflag decides whether to show a default. Its output has
+		// two columns: the flag's names with the type of its value, and the description.
 		one := pflag.NewFlagSet("", pflag.ContinueOnError)
 		one.AddFlag(f)
 		synopsis, description, _ := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  ")
@@ -57,7 +60,8 @@ func options(flags *pflag.FlagSet) (all []option) {
 	return all
 }
 
-// localOptions returns the options that c declares, each in one group.
+// localOptions returns the options that c itself declares, in the groups that GroupFlags has
+// defined. The remaining options form a last group.
 func localOptions(c *cobra.Command) (groups []optionGroup) {
 	rest := options(c.LocalFlags())
 	restTitle := ""

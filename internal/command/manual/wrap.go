@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// minTextWidth is the width of the narrowest second column of a table. With less space, each
-	// text goes below its term, indented by stackedIndent.
+	// minTextWidth is the minimum width of a table's second column. If less space is left, each text
+	// is printed below its term, indented by stackedIndent.
 	minTextWidth  = 36
 	stackedIndent = 10
 )
 
 var (
-	// tableRow matches an indented line with two columns, and captures the start of the line up to
-	// the second column, and that column.
+	// tableRow matches an indented line with two columns. It captures everything before the second
+	// column, and then the second column.
 	tableRow = regexp.MustCompile(`^( +\S+  +)(\S.*)$`)
 	// listMarker matches the start of an item of a list.
 	listMarker = regexp.MustCompile(`^([-*]|\d+\.) `)
@@ -44,7 +44,8 @@ func formatTable(rows []row, width int) string {
 }
 
 // WrapProse wraps a description to width. A paragraph that fits keeps its line breaks. An indented
-// line is a row of a table, which wraps within its second column, or else a command, which stays.
+// line with two columns is a table row, and wraps within its second column. Any other indented line
+// is a command, and is not wrapped.
 func WrapProse(text string, width int) string {
 	var b strings.Builder
 	isTooWide := func(line string) bool { return columns(line) > width }
@@ -68,8 +69,8 @@ func WrapProse(text string, width int) string {
 	return b.String()
 }
 
-// blockLength returns how many of the first lines wrap as one: a paragraph, an item of a list, or a
-// single line that is empty or indented.
+// blockLength returns the number of lines in the first block of lines. A block is wrapped as a
+// unit: it is a paragraph, a list item, or a single line that is empty or indented.
 func blockLength(lines []string) int {
 	n := 1
 	for isProse(lines[0]) && n < len(lines) && isProse(lines[n]) && !listMarker.MatchString(lines[n]) {
@@ -80,8 +81,8 @@ func blockLength(lines []string) int {
 
 func isProse(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
 
-// fill returns prefix and the words of text, in lines of at most width columns. Further lines are
-// indented as far as the prefix reaches. A word that is too long gets a line of its own.
+// fill returns prefix followed by the words of text, wrapped to width columns. Lines after the
+// first are indented by the width of prefix. A word that is too long gets a line of its own.
 func fill(prefix, text string, width int) string {
 	var b strings.Builder
 	line := prefix
