@@ -11,16 +11,17 @@ import (
 	"time"
 )
 
-// maxLineBytes is above the longest line of an export.
+// maxLineBytes limits the length of an input line. It is larger than any line that an export has.
 const maxLineBytes = 128 << 20
 
-// object identifies the object of a line.
+// object identifies the exported object that a line belongs to. One object may span several lines.
 type object struct {
 	Type, Name string
 	DB         uint64
 }
 
-// line has the fields of docs/reference/export.md that Redis can store. Only its name is decoded.
+// line is one JSON line of an export, with those fields of docs/reference/export.md that Redis can
+// store. Its strings may be in base64: eachLine decodes Name, and the others need a call of decode.
 type line struct {
 	object
 	Encoding  string
@@ -41,12 +42,12 @@ type delayedItem struct {
 	Group      struct{ Parked bool }
 }
 
-// decode returns the bytes of one of the line's strings.
+// decode returns the raw bytes of s, a string of the line, which is in base64 if Encoding is set.
 func (l *line) decode(s string) string {
 	if l.Encoding == "" {
 		return s
 	}
-	decoded, _ := base64.StdEncoding.DecodeString(s) // an exporter has encoded it
+	decoded, _ := base64.StdEncoding.DecodeString(s) // valid, because an export produced it
 	return string(decoded)
 }
 
@@ -64,7 +65,8 @@ func (l *line) appendPairs(dst []string, pairs [][2]string) []string {
 	return dst
 }
 
-// eachLine calls do for the lines that contain one of the markers, until it returns an error.
+// eachLine reads export from its start, and calls do for each line that contains one of the strings
+// in markers. It stops at the first error, and returns it.
 func eachLine(export io.ReadSeeker, do func(*line) error, markers ...string) error {
 	if _, err := export.Seek(0, io.SeekStart); err != nil {
 		return err

@@ -1,7 +1,9 @@
 // Package respexport converts an export from JSON lines to the Redis commands that build the same
-// data. It runs in the command, so it works with the nodes of every release that can export.
+// data. The conversion runs in the command-line client, not on a node, so it works with every
+// release whose nodes can export.
 //
-// It reads the lines twice, and relies on the order and spelling that package export gives them.
+// It reads the lines twice, in Scan and in Export.Write. It relies on the order of the lines and on
+// their exact JSON formatting, as package export writes them.
 package respexport
 
 import (
@@ -11,17 +13,19 @@ import (
 	"strconv"
 )
 
-// Export is a complete export that has been read once.
+// Export is a complete export that Scan has examined, and that Write can convert.
 type Export struct {
 	Delayed      int    // the number of delayed items
 	Parked       int    // the number of parked jobs
-	FirstDelayed string // the name of the first stack with either
+	FirstDelayed string // the name of the first stack with a delayed item or a parked job
 
 	lines   io.ReadSeeker
-	deleted map[object][]streamID // the pending entries that their stream no longer has
+	deleted map[object][]streamID // by stream: entries that are pending, but were deleted
 }
 
-// Scan finds the data that needs a decision or a preparation before it is written.
+// Scan makes the first pass over an export. It counts the delayed items and parked jobs, for which
+// the caller must choose Write's pushDelayed. It also collects the pending stream entries that were
+// deleted, for which Write needs placeholders.
 func Scan(lines io.ReadSeeker) (*Export, error) {
 	e := &Export{lines: lines, deleted: map[object][]streamID{}}
 	return e, eachLine(lines, func(l *line) error {
@@ -44,8 +48,8 @@ func Scan(lines io.ReadSeeker) (*Export, error) {
 	}, `"delayed":[`, `"deleted":true`)
 }
 
-// Write writes the commands. Delayed items and parked jobs are pushed as if they were due, or else
-// left out.
+// Write writes the Redis commands to w. If pushDelayed is true, it pushes delayed items and parked
+// jobs as if they were due. Otherwise it leaves them out.
 func (e *Export) Write(w io.Writer, pushDelayed bool) error {
 	c := &converter{out: bufio.NewWriterSize(w, 64<<10), pushDelayed: pushDelayed, first: &line{}}
 	err := eachLine(e.lines, func(l *line) error {
@@ -65,13 +69,13 @@ func (e *Export) Write(w io.Writer, pushDelayed bool) error {
 	return c.out.Flush()
 }
 
-// converter is one run of Write.
+// converter holds the state of one call of Write.
 type converter struct {
 	out         *bufio.Writer
 	err         error
 	pushDelayed bool
 
-	first  *line // of the current object
+	first  *line // the first line of the current object
 	stream stream
 }
 
@@ -114,7 +118,8 @@ func (c *converter) convertStack(l *line) {
 	}
 }
 
-// endObject writes the TTL last, because an object that expired halfway would return without one.
+// endObject finishes the current object, and sets its TTL. The TTL comes last: if the object
+// expired halfway through its commands, the remaining ones would create it again without a TTL.
 func (c *converter) endObject() {
 	l := c.first
 	if l.Type == "stream" {
@@ -132,7 +137,7 @@ func (c *converter) write(command ...string) {
 	for _, word := range command {
 		c.writeLength('$', len(word))
 		c.out.WriteString(word)
-		_, c.err = c.out.WriteString("\r\n") // the writer repeats its first error
+		_, c.err = c.out.WriteString("\r\n") // a bufio.Writer keeps returning its first error
 	}
 }
 

@@ -46,11 +46,14 @@ func (id streamID) compare(other streamID) int { return slices.Compare(id[:], ot
 
 func (id streamID) String() string { return formatNumber(id[0]) + "-" + formatNumber(id[1]) }
 
-// stream is the progress within one stream. XCLAIM makes only an existing entry pending, so a
-// pending entry that was deleted gets a placeholder, which endStream removes.
+// stream holds the state of the conversion of one stream. XCLAIM can make an entry pending only if
+// the entry exists. So for a pending entry that was deleted, the converter adds a placeholder
+// entry, which endStream removes.
 type stream struct {
-	placeholders   []streamID // sorted
-	added, leading int        // placeholders: all so far, and those before the first entry
+	placeholders []streamID // sorted
+	// added counts the placeholders written so far, and leading counts those of them that precede the
+	// first real entry.
+	added, leading int
 	entries        uint64
 	groups         []*group
 }
@@ -97,7 +100,8 @@ func (c *converter) addPlaceholders(name string, upTo streamID) {
 	}
 }
 
-// endStream removes the placeholders, and then sets the counts from which Redis computes the lag.
+// endStream removes the placeholders, and then sets the counters from which Redis computes the lag
+// of each consumer group.
 func (c *converter) endStream(l *line) {
 	s := &c.stream
 	for _, id := range s.placeholders[s.leading:] {
@@ -106,7 +110,7 @@ func (c *converter) endStream(l *line) {
 	if s.leading > 0 { // XDEL would raise the highest deleted ID, which XSETID cannot reset
 		c.write("XTRIM", l.Name, "MAXLEN", formatNumber(s.entries))
 	}
-	maxDeleted := slices.MinFunc( // XSETID refuses one above the last ID
+	maxDeleted := slices.MinFunc( // XSETID rejects a MAXDELETEDID above the last ID
 		[]streamID{streamIDOf(l.MaxDeletedID), streamIDOf(l.LastID)}, streamID.compare)
 	c.write("XSETID", l.Name, l.LastID, "ENTRIESADDED", formatNumber(max(l.EntriesAdded, s.entries)),
 		"MAXDELETEDID", maxDeleted.String())
