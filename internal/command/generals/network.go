@@ -7,11 +7,12 @@ import (
 	"github.com/drystone-store/drystone/internal/node/transport"
 )
 
-// network connects the nodes. Tests in virtual time have one without sockets.
+// network holds the functions that connect the nodes. Tests that run in virtual time use a network
+// without sockets.
 type network struct {
 	listen   func() (net.Listener, error)             // returns a node's peer listener
 	openLine func(target string) (*proxy.Line, error) // returns a faulty link to a peer listener
-	dial     transport.DialFunc                       // nil: the nodes dial TCP
+	dial     transport.DialFunc                       // if nil, the nodes dial TCP
 }
 
 var loopback = &network{

@@ -22,8 +22,8 @@ Each general is a node of a real Raft cluster. Add --trace to see the run in Raf
 `
 }
 
-// formatDecision returns a node's decision as a sentence of the story, or "" if only the trace
-// shows it.
+// formatDecision returns a node's Raft event as a sentence of the story about the generals. It
+// returns "" for an event that only --trace shows.
 func formatDecision(e *raft.Event) string {
 	switch e.Reason {
 	case raft.StandForElection:
@@ -40,8 +40,8 @@ func formatDecision(e *raft.Event) string {
 	return ""
 }
 
-// formatLoss returns the loss of a message as a sentence of the story, or "" if only the trace
-// shows it. The story leaves out pre-votes and refused votes.
+// formatLoss returns a sentence of the story that describes the loss of message m. It returns ""
+// for a message that only --trace shows, such as a pre-vote or a refused vote.
 func formatLoss(m *raft.Message) string {
 	var load string
 	switch body := m.Body.(type) {

@@ -7,10 +7,12 @@ import (
 )
 
 const (
-	// slowLoss is the loss from which a long run is explained. Below it, a run takes seconds.
+	// slowLoss is the lowest rate of message loss at which the command explains why a run is slow.
+	// Below it, a run takes only seconds.
 	slowLoss = 0.5
 
-	// slownessInterval is the least time before the first report of a slow run, and between two.
+	// slownessInterval is the minimum time before the first report of a slow run, and between two
+	// reports.
 	slownessInterval = 10 * time.Second
 
 	// resendMessages is how many messages in a row must arrive for a follower to get an entry that
@@ -19,8 +21,8 @@ const (
 	resendMessages = 5
 )
 
-// reportSlowness reports that the generals are still trying, if that is due. The first report also
-// explains why they are slow.
+// reportSlowness prints that the generals are still trying, at most once per slownessInterval, and
+// only if the loss is at least slowLoss. The first report also explains why they are slow.
 func (c *camp) reportSlowness() {
 	o := &c.options
 	elapsed := time.Since(c.story.began)
@@ -36,7 +38,8 @@ func (c *camp) reportSlowness() {
 	c.story.pause(func() { fmt.Fprint(o.Progress, text) })
 }
 
-// formatSlowness works out how long the leader needs to replace one lost entry.
+// formatSlowness returns the explanation of a slow run, with an estimate of how long the leader
+// needs to replace one lost entry.
 func formatSlowness(o *Options) string {
 	arrival := 1 - o.Loss
 	heartbeats := 1 / math.Pow(arrival, resendMessages)
