@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command/manual"
 )
 
-// newManualCommand returns the hidden command from which packages get their man pages, and the
-// manual its reference of commands.
+// newManualCommand returns the hidden command __manual. It generates the man pages for the release
+// packages, and the manual's reference of commands.
 func newManualCommand(g *cli.Globals) *cobra.Command {
 	var markdown bool
 	c := &cobra.Command{

@@ -17,13 +17,13 @@ import (
 // A service's operation takes its input as one argument, from standard input, or, if the input is
 // an object, as one flag for each field.
 
-// inputAnnotation marks the commands that take such an input.
+// inputAnnotation is the cobra annotation that marks the command of a service's operation.
 const inputAnnotation = "input"
 
 // helpFlag is reserved in every command. A field of that name can only be given in JSON.
 const helpFlag = "help"
 
-// addInput adds the flags for the input to the command, and the check of its arguments.
+// addInput adds the flags for the operation's input to c, and sets the validator of c's arguments.
 func (o *operationCommand) addInput(g *cli.Globals, c *cobra.Command) {
 	o.addFieldFlags(c)
 	c.Annotations = map[string]string{inputAnnotation: "yes"}
@@ -150,8 +150,9 @@ var negativeNumber = regexp.MustCompile(`^-[0-9]`)
 // reorderArguments prepares the command line of a service's operation for cobra, and returns any
 // other command line unchanged.
 //
-// It parses the flags before the command's name as global flags, because a field of the input may
-// shadow them. It also moves the values after a "--", so that -5 is not mistaken for a flag.
+// It parses the flags that precede the command's name as global flags, because after the name, a
+// field of the input may shadow them. It also inserts "--" and moves the positional arguments
+// behind it, so that -5 is not mistaken for a flag.
 func reorderArguments(root *cobra.Command, args []string) []string {
 	c, _, err := root.Find(args)
 	if err != nil || c.Annotations[inputAnnotation] == "" {

@@ -90,7 +90,8 @@ func renameInHelp(a *cli.App, c *cobra.Command) {
 	}
 }
 
-// withDefaults returns a copy of a with the version, the examples and Shows filled in.
+// withDefaults returns a copy of a with defaults for Version and Shows. It also adds examples of
+// the first write operation and the first read operation to Example and Try.
 func withDefaults(a cli.App) *cli.App {
 	if a.Version == "" {
 		a.Version = "dev"

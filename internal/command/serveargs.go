@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// impliedServe prepends "serve" to args if they have a flag of serve but no command. An argument
-// that is not a flag's value is treated as a mistyped command.
+// impliedServe prepends "serve" to args if they contain a flag of the serve command, but name no
+// command. It treats an argument that is neither a flag nor a flag's value as a mistyped command.
 func impliedServe(root *cobra.Command, args []string) []string {
 	if c, _, err := root.Find(args); err != nil || c != root {
 		return args
@@ -50,7 +50,8 @@ func impliedServe(root *cobra.Command, args []string) []string {
 	return args
 }
 
-// parseServeArgs returns the flags of a command line that runs a node, and nil for any other.
+// parseServeArgs parses args as a command line of serve, and returns its flags. It returns nil if
+// args are invalid, or run another command.
 func parseServeArgs(a *cli.App, args []string) *pflag.FlagSet {
 	root := newRoot(&cli.Globals{App: a})
 	c, rest, err := root.Find(reorderArguments(root, impliedServe(root, args)))

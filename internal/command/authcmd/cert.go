@@ -44,8 +44,9 @@ machine, and start every node with --certs DIR.`,
 	return c
 }
 
-// initCerts fills a certificate directory and prints its token. After a failure, also one to print
-// the token, it removes the files that it has created, so that the command can be run again.
+// initCerts creates the files of a certificate directory, and prints the admin token. If any step
+// fails, including the printing, it removes the files that it has created, so that the command can
+// be run again.
 func initCerts(g *cli.Globals, c *cobra.Command, dir string) (err error) {
 	if err := makeEmptyDir(dir); err != nil {
 		return err

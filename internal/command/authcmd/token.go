@@ -67,7 +67,9 @@ with the same NAME, move the clients to it, and delete the old line.`,
 }
 
 func addToken(g *cli.Globals, c *cobra.Command, path string, grant auth.Grant) error {
-	signal.Ignore(syscall.SIGPIPE) // so that the line is removed if the token cannot be printed
+	// Survive a closed pipe, so that AddToken can remove the token's line from the file if the token
+	// cannot be printed.
+	signal.Ignore(syscall.SIGPIPE)
 	var printErr error
 	err := auth.AddToken(path, grant, func(token string) error {
 		if g.JSON {

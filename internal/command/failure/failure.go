@@ -4,7 +4,8 @@ package failure
 
 import "fmt"
 
-// Exit statuses of the errors that New and Usage return, and of damaged data.
+// Exit statuses. New uses StatusFailed, Usage uses StatusUsage, and StatusCorrupt is for damaged
+// data.
 const (
 	StatusFailed  = 1
 	StatusUsage   = 2
@@ -18,8 +19,9 @@ type Error struct {
 	Next   string // what to do next; may be empty
 	JSON   string // the error as JSON, which --json prints instead of Text and Next
 
-	// QuotesUser is set if Next repeats the user's own command line, and must be printed unchanged.
-	// Otherwise a service built on drystone puts its own name into commands such as "drystone dev".
+	// QuotesUser is set if Next quotes the user's own command line, and must be printed unchanged.
+	// Otherwise a service built on drystone replaces "drystone" with its own name in suggested
+	// commands such as "drystone dev".
 	QuotesUser bool
 
 	Cause error // for errors.Is in a program that embeds a node; may be nil

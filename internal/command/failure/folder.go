@@ -39,7 +39,9 @@ func UnsuitableDir(dir string, err error) *Error {
 	return f
 }
 
-// File returns the error for a failed call on a file in a directory of data, or on that directory.
+// File returns the error for a failed operation on the data directory dir, or on a file in it. The
+// result is UnsuitableDir's error if that applies. Otherwise its message is path, followed by the
+// cause.
 func File(dir, path string, err error) *Error {
 	if f := UnsuitableDir(dir, err); f != nil {
 		return f

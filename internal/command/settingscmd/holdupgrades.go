@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// upgradesHeld returns the value of cli.HoldUpgrades at the given log index or later. It returns
-// nil if the application is not a service.
+// upgradesHeld returns the value of the setting cli.HoldUpgrades, from a node that has applied at
+// least the given log index. It returns nil if the application is not a service.
 func upgradesHeld(ctx context.Context, a *cli.App, cl *client.Client, index uint64) (*bool, error) {
 	if !a.IsService() {
 		return nil, nil
