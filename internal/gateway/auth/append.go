@@ -11,10 +11,10 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// AddToken creates a token with a valid grant, appends its line to a tokens file, and passes the
-// token to deliver. It creates a missing file with mode 0600, and refuses a file that nodes could
-// not parse. If deliver fails, the line is removed again. Concurrent calls are serialized by a lock
-// on the file.
+// AddToken creates a token for grant, which must be valid, appends its line to the tokens file at
+// path, and passes the token to deliver. It creates a missing file with mode 0600, and refuses a
+// file that nodes could not parse. If deliver fails, the line is removed again. Concurrent calls
+// are serialized by a lock on the file.
 func AddToken(path string, grant Grant, deliver func(token string) error) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
@@ -40,7 +40,7 @@ func AddToken(path string, grant Grant, deliver func(token string) error) error 
 		err = deliver(token)
 	}
 	if err != nil {
-		_ = f.Truncate(int64(len(content))) // a line that stays grants nothing: nobody has its token
+		_ = f.Truncate(int64(len(content))) // if this fails, the line is harmless: nobody has its token
 	}
 	return err
 }
@@ -59,7 +59,8 @@ func writeDurably(f syncedWriter, data []byte) error {
 	return f.Sync()
 }
 
-// continuation returns the bytes that add a line to a valid tokens file, in the file's encoding.
+// continuation returns the bytes to append to content, a valid tokens file, to add line to it. The
+// bytes are in the file's encoding.
 func continuation(content []byte, line string) (added []byte) {
 	switch text, _ := words.ToUTF8(content); {
 	case len(text) == 0:

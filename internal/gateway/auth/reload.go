@@ -15,10 +15,12 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// ReloadEvery is how often to call Reload. It accepts a change after at most two intervals.
+// ReloadEvery is how often to call Reload. At that rate, Reload accepts a change after at most two
+// intervals.
 const ReloadEvery = 250 * time.Millisecond
 
-// maxFileBytes bounds the cost of a path that names the wrong file, such as a log.
+// maxFileBytes limits how much of a file is read, in case a path names the wrong file, such as a
+// log.
 const maxFileBytes = 64 << 20
 
 // Source describes files that together give one value, such as a certificate and its key.
@@ -28,7 +30,8 @@ type Source[T any] struct {
 	Read func(path string) ([]byte, error)
 	// Parse gets the files' contents in the order of Paths. Its error should name the file.
 	Parse func(contents [][]byte) (T, error)
-	// Warnings gets a warning of the kind Invalid while the files cannot be used.
+	// While the files cannot be read or parsed, Warnings holds a warning whose kind is the field
+	// Invalid.
 	Warnings *warning.Board
 	Invalid  warning.Kind
 }
@@ -89,7 +92,8 @@ func (r *Reloader[T]) Reload() (changed bool) {
 	return true
 }
 
-// IsCurrent reports whether Value is from the contents that the last Reload has read.
+// IsCurrent reports whether Value reflects the contents that the last Reload read. It returns false
+// if those contents are invalid, or have not been parsed yet.
 func (r *Reloader[T]) IsCurrent() bool { return !r.pending && !r.invalid }
 
 func (r *Reloader[T]) read() (result reading) {
@@ -103,7 +107,8 @@ func (r *Reloader[T]) read() (result reading) {
 	return result
 }
 
-// update replaces the value with that of the last reading, unless it returns an error.
+// update parses the last reading and stores the result as the current value. If reading or parsing
+// has failed, it returns the error and keeps the former value.
 func (r *Reloader[T]) update() error {
 	if r.last.failure != "" {
 		return errors.New(r.last.failure)
@@ -122,7 +127,7 @@ func ReadFile(path string) (content []byte, err error) {
 			err = fmt.Errorf("cannot read %s: %s", path, words.File(err))
 		}
 	}()
-	// A pipe would block, or be empty at the first reload.
+	// Refuse a pipe, because reading it would block, or return nothing at the first reload.
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, errNotRegular
 	}

@@ -77,7 +77,8 @@ func (g Grant) Line(token string) string {
 	return line + "\n"
 }
 
-// RoleNamed returns the role with a name in any letter case, or 0 if a token cannot have it.
+// RoleNamed returns the role with the given name, ignoring letter case. It returns 0 if the name is
+// not that of a role in operation.TokenRoles.
 func RoleNamed(name string) operation.Role {
 	for _, role := range operation.TokenRoles {
 		if words.Keyword(name) == role.String() {
@@ -117,7 +118,8 @@ func ParseTokens(content []byte) (Tokens, error) {
 	return tokens, nil
 }
 
-// isSeparator includes the byte order mark, which concatenated files have between their lines.
+// isSeparator reports whether r separates the fields of a line. The byte order mark counts as a
+// separator, because concatenated files have one between their lines.
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
 
 func parseFields(fields []string) (hash Hash, grant Grant, err error) {

@@ -10,9 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
-// revokeAfter is how long the file must have lacked or restricted a token before that counts. A
-// file that is written in place lacks tokens until its writer is done, and a revocation ends
-// streams for good. With the polls before and after it, a change still counts within 5 s.
+// revokeAfter is how long a token must have been missing or restricted in the file before that
+// change takes effect. The delay is needed because a file that is rewritten in place lacks tokens
+// until its writer is done, and a revocation ends streams irreversibly. Including the polls before
+// and after the delay, a change still takes effect within 5 s.
 const revokeAfter = 3600 * time.Millisecond
 
 // TokensFile follows the changes of a tokens file. Its methods must not be called concurrently.
@@ -28,17 +29,19 @@ type TokensFile struct {
 
 type tokensContent struct {
 	tokens Tokens
-	// mayBeCut is set if the last line has no end, and so may still lack its prefix.
+	// mayBeCut is set if the file does not end with a newline. Its last line may then be only partly
+	// written, and lack the token's prefix.
 	mayBeCut bool
 }
 
-// delayedChange is a difference between the file and the tokens in force.
+// delayedChange is a change to a token that is in the file, but has not taken effect yet.
 type delayedChange struct {
-	grant Grant // in the file; zero if the token is missing
+	grant Grant // the token's grant in the file; zero if the token is missing
 	since time.Time
 }
 
-// LoadTokens loads a tokens file. Run calls changed whenever other tokens come into force.
+// LoadTokens loads a tokens file. Later, TokensFile.Run calls changed each time the tokens in force
+// change.
 func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (*TokensFile, error) {
 	file, err := Load(Source[tokensContent]{
 		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid,
@@ -76,7 +79,8 @@ func (f *TokensFile) Run(done <-chan struct{}) {
 	}
 }
 
-// refresh reads the file. A new token or a higher role counts at once, and any other change after
+// refresh rereads the file and applies its changes. A new token or a higher role takes effect at
+// once, unless the file may be incomplete (mayBeCut). Any other change takes effect after
 // revokeAfter. Each token has its own delay, so that later edits do not postpone a revocation.
 func (f *TokensFile) refresh(now time.Time) {
 	changed := f.file.Reload()

@@ -28,8 +28,9 @@ const (
 
 	caYears = 20
 
-	// A certificate is valid from maxClockSkew before it is signed, and a node renews its own long
-	// before the end. So a machine whose clock is wrong by up to maxClockSkew still accepts it.
+	// A certificate's validity starts maxClockSkew before it is signed, and a node renews its own
+	// certificate long before it expires. So a machine whose clock is wrong by up to maxClockSkew
+	// still accepts the certificate.
 	maxClockSkew = 7 * day
 	renewAfter   = 30 * day
 	nodeLifetime = 90 * day
@@ -42,7 +43,8 @@ func NewCA(now time.Time) (certPEM, keyPEM []byte, err error) {
 		return nil, nil, err
 	}
 	template := &x509.Certificate{
-		// Some TLS libraries find an issuer by its name alone, and a rotation has two CAs at a time.
+		// The name is random, because some TLS libraries find an issuer by its name alone, and two CAs
+		// are in use during a rotation.
 		Subject:   pkix.Name{CommonName: "drystone CA " + rand.Text()[:8]},
 		NotBefore: now.Add(-maxClockSkew), NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
@@ -97,8 +99,8 @@ func issue(ca *tls.Certificate, node uint64, hosts []string, now time.Time) (
 	return &tls.Certificate{Certificate: chain, PrivateKey: key, Leaf: leaf}, nil
 }
 
-// needsRenewal reports whether a certificate from issue is old, or was signed before the clock was
-// set back.
+// needsRenewal reports whether a certificate that the function issue has signed is older than
+// renewAfter, or appears to be signed over an hour in the future because the clock was set back.
 func needsRenewal(leaf *x509.Certificate, now time.Time) bool {
 	age := now.Sub(leaf.NotBefore.Add(maxClockSkew))
 	return age > renewAfter || age < -time.Hour

@@ -12,30 +12,32 @@ import (
 	"time"
 )
 
-// chain is a certificate followed by its issuers, as far as the node has them. It is only as valid
-// as its weakest link.
+// chain is a certificate followed by its issuers, as far as the node has them. It is valid only if
+// all of its certificates are.
 type chain []link
 
 type link struct {
 	*x509.Certificate
-	name    string // for messages: what it is, and in which file
+	name    string // describes the certificate and its file, for messages
 	trusted bool   // it comes from a CA file
 }
 
-// identity is a certificate that the node shows, with its key.
+// identity is a certificate that the node presents, with its private key.
 type identity struct {
 	*tls.Certificate
-	path      string              // of its file; "" if the node has signed it
+	path      string              // the certificate's file; "" if the node has signed it
 	presented []*x509.Certificate // the leaf, and the certificates that are sent with it
 }
 
 func newIdentity(cert *tls.Certificate, path string) *identity {
-	presented, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...)) // parsed before
+	// This cannot fail, because the certificates have been parsed before.
+	presented, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...))
 	return &identity{cert, path, presented}
 }
 
-// chain returns the chain that a verifier with the CAs in trusted, which may be nil, would build. A
-// file may hold more than that, such as an expired cross-certificate.
+// chain returns the chain that a verifier would build for the certificate if it trusts the CAs in
+// trusted, which may be nil. The certificate's file may hold certificates that are not part of that
+// chain, such as an expired cross-certificate.
 func (id *identity) chain(trusted *authorities, now time.Time) chain {
 	leaf := link{Certificate: id.Leaf, name: "the certificate in " + id.path}
 	if id.path == "" {
@@ -80,7 +82,8 @@ func hasIssued(ca, cert *x509.Certificate) bool {
 	return bytes.Equal(ca.RawSubject, cert.RawIssuer) && cert.CheckSignatureFrom(ca) == nil
 }
 
-// isBetter prefers a chain that ends at a trusted CA, then one that is valid, then the longer life.
+// isBetter reports whether c is preferable to other. A chain that ends at a trusted CA is preferred
+// first, then a chain that is valid now, and then the chain that expires later.
 func (c chain) isBetter(other chain, now time.Time) bool {
 	if trusted := c[len(c)-1].trusted; trusted != other[len(other)-1].trusted {
 		return trusted
@@ -91,7 +94,7 @@ func (c chain) isBetter(other chain, now time.Time) bool {
 	return c.end().After(other.end())
 }
 
-// end returns when the first certificate of the chain expires.
+// end returns the earliest expiry time of the chain's certificates.
 func (c chain) end() time.Time {
 	return slices.MinFunc(c, func(a, b link) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 }
@@ -164,8 +167,9 @@ func (id *identity) checkPeer(trusted *authorities, now time.Time) error {
 	return nil
 }
 
-// httpChain returns the chain of an HTTP certificate. The clients' CAs are unknown, so it ends at a
-// CA of the peers, which may be nil, or of the system, or with the last issuer in its file.
+// httpChain returns the chain of an HTTP certificate. The node does not have the CAs that its
+// clients trust, so the chain ends at a CA in peerCAs (which may be nil), at a CA that the system
+// trusts, or at the last issuer in the certificate's file.
 func (id *identity) httpChain(peerCAs *authorities, now time.Time) chain {
 	c := id.chain(peerCAs, now)
 	for length := 2; length < len(c) && id.path != ""; length++ {
@@ -183,8 +187,8 @@ func (c chain) certificates() (all []*x509.Certificate) {
 	return all
 }
 
-// longestLived returns the CA that is valid for longest, as a chain of one. A CA file may keep
-// expired CAs beside it.
+// longestLived returns the CA that expires last, preferring CAs that are valid now, as a chain of
+// length one. The CA file may also hold expired CAs.
 func (a *authorities) longestLived(now time.Time) (best chain) {
 	for _, ca := range a.list {
 		c := chain{{ca, "the CA certificate in " + a.path, true}}

@@ -15,9 +15,9 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// Client is the TLS setup of a client, which follows the changes of its files.
+// Client is the TLS setup of a client. It picks up changes of the CA and certificate files.
 type Client struct {
-	// Config has the CAs as they were at first, and offers the current client certificate.
+	// Config holds the CAs as they were first loaded, but presents the current client certificate.
 	Config *tls.Config
 	// RootCAs returns the current CAs. It is nil if the system's CAs are used.
 	RootCAs func() *x509.CertPool
@@ -54,14 +54,16 @@ func LoadClient(ca, cert string) (Client, error) {
 	return c, nil
 }
 
-// ClientConfig returns the Config of LoadClient, for a client that need not follow the CA's file.
+// ClientConfig is like LoadClient, but returns only Client.Config. It is for a client that need not
+// pick up changes of the CA file.
 func ClientConfig(ca, cert string) (*tls.Config, error) {
 	c, err := LoadClient(ca, cert)
 	return c.Config, err
 }
 
-// parseClientPair parses a client certificate and its key. A certificate that replaces another one
-// must be valid now. The first is offered anyway, so that the node's refusal names the cause.
+// parseClientPair parses a client certificate and its key. On a reload, the certificate must be
+// valid now. On the first load it is accepted whatever its dates, so that it is presented and the
+// node's refusal names the cause.
 func parseClientPair(path string, content []byte, isReload bool) (*tls.Certificate, error) {
 	pair, err := Pair{path, path}.parse(content, content)
 	if err != nil {
@@ -74,8 +76,9 @@ func parseClientPair(path string, content []byte, isReload bool) (*tls.Certifica
 	return pair, nil
 }
 
-// followedFile is the last valid content of a file. Unlike a node, a client has no loop that could
-// poll an auth.Reloader, and its file may be a pipe.
+// followedFile holds the last valid content of a file, and rereads the file on demand. It is used
+// instead of an auth.Reloader, because a client has no loop that could poll the Reloader, and its
+// file may be a pipe.
 type followedFile[T any] struct {
 	path  string
 	parse func(content []byte, isReload bool) (T, error)

@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// Any CA in the clients' CA file may be the one that signs their certificates, or may be left over
-// from a rotation. The node cannot distinguish the two, so the end of a single CA is never an
-// urgent warning, and has a metric apart from the one on which DrystoneCertificateExpiring fires.
+// Any CA in the clients' CA file may be the CA that signs their certificates, or may be left over
+// from a rotation. The node cannot distinguish the two cases, so the expiry of a single CA is never
+// an urgent warning. It also has its own metric, separate from the metric on which the alert
+// DrystoneCertificateExpiring fires.
 
-// current returns the CAs of the file by their expiry, except those for whose name the file has a
-// valid certificate with a longer life.
+// current returns the CAs of the file, sorted by expiry. It omits a CA if the file has another
+// certificate with the same subject that is valid now and expires later.
 func (a *authorities) current(now time.Time) []*x509.Certificate {
 	all := slices.DeleteFunc(slices.Clone(a.list), func(ca *x509.Certificate) bool {
 		return slices.ContainsFunc(a.list, func(other *x509.Certificate) bool {
@@ -31,8 +32,10 @@ func isValid(cert *x509.Certificate, now time.Time) bool {
 	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
 }
 
-// checkExpiring returns an error if a client CA is in the last tenth of its life, or has expired
-// beside valid CAs of which none can be its successor.
+// checkExpiring returns an error if a client CA is in the last tenth of its life. It also returns
+// an error if a client CA has expired, and the file has valid CAs but none that could be its
+// successor. A successor is a valid CA whose validity starts later, and that did not issue the
+// expired CA.
 func (a *authorities) checkExpiring(now time.Time) error {
 	const advice = "If clients still use it, replace it and their certificates. Otherwise remove it " +
 		"from the file"

@@ -11,8 +11,8 @@ import (
 
 const (
 	// protocolNode is the ALPN protocol with which a node calls another node's HTTP port. It is
-	// HTTP/1.1, but both sides use their peer certificates. So a node needs neither the CA of the
-	// others' HTTP certificates, nor a certificate of their client CA.
+	// HTTP/1.1, but both sides use their peer certificates. So a node need not trust the CA of the
+	// other nodes' HTTP certificates, and needs no client certificate from their client CA.
 	protocolNode = "drystone-node"
 	protocolHTTP = "http/1.1"
 )
@@ -124,8 +124,8 @@ func (k *Keyring) HTTPClient(host string) *tls.Config {
 	return config
 }
 
-// httpRoots returns the system's CAs, the peers' CAs, and the chain of this node's HTTP
-// certificate.
+// httpRoots returns the CAs that HTTPClient trusts for an ordinary server certificate: the system's
+// CAs, the peers' CAs, and the certificates in this node's HTTP certificate file.
 func (k *Keyring) httpRoots() *x509.CertPool {
 	roots, err := x509.SystemCertPool()
 	if err != nil {

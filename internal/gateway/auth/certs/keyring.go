@@ -66,7 +66,8 @@ type Keyring struct {
 	sharedChain atomic.Pointer[[]*x509.Certificate] // see noteSharedChain
 }
 
-// signed is the certificate that the node has signed for itself, and the inputs of that.
+// signed holds the certificate that the node has signed for itself, with the CA and the hosts from
+// which it was made.
 type signed struct {
 	cert, ca *identity
 	hosts    []string
@@ -143,7 +144,8 @@ func load[T any](k *Keyring, source auth.Source[T]) (*auth.Reloader[T], error) {
 	return r, err
 }
 
-// refreshEvery is the interval of Run. A changed file counts after at most two intervals.
+// refreshEvery is how often Run polls the files. A changed file takes effect after at most two
+// intervals.
 const refreshEvery = 500 * time.Millisecond
 
 // Run reloads the files, renews the node's certificate and updates the warnings, until done is

@@ -96,8 +96,9 @@ func parseKey(path string, content []byte) (crypto.Signer, error) {
 // Pair names the PEM files of a certificate and its private key. They may be the same file.
 type Pair struct{ Cert, Key string }
 
-// parse returns the certificate that belongs to the key, followed by the file's other
-// certificates. If several belong to it, as after a CA was extended, the last to expire is used.
+// parse returns the certificate that matches the key, followed by the file's other certificates. If
+// several certificates match the key, as after a CA's validity was extended, the one that expires
+// last is used.
 func (p Pair) parse(certPEM, keyPEM []byte) (*tls.Certificate, error) {
 	all, err := parseCertificates(p.Cert, certPEM)
 	if err != nil {

@@ -12,12 +12,15 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
-// A node has neither the CAs that its clients trust, nor the names that they call. So it keeps its
-// former HTTP certificate only if no client could use the new one. Otherwise it takes the new one,
-// and compares it with the baseline: the last certificate that gave no reason for a warning.
+// A node cannot see which CAs its clients trust, or which host names they connect to. So when its
+// HTTP certificate changes, it keeps the former certificate only if no client could use the new
+// one. Otherwise it uses the new certificate, and warns if that differs suspiciously from the
+// baseline: the last certificate that gave no reason for a warning.
 
-// reviewHTTP returns the HTTP certificate to put in force, and updates the warnings about it. next
-// has the content of the certificate's file, and the peers' CAs that will be in force.
+// reviewHTTP returns the HTTP certificate to put in force, and updates the warnings about it.
+// former is the certificate now in force. next.http is the newly loaded certificate, and
+// next.peerCA holds the peers' CAs that will be in force. peersRefuse is true if the node keeps its
+// former peer certificate because peers would refuse the new one.
 func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool, now time.Time) (
 	chosen *identity,
 ) {
@@ -40,7 +43,7 @@ func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool
 			"clients that trust only the root would refuse it. The node sends the former chain with "+
 			"it, but cannot do so after a restart: add the chain to the file first", chosen.path)
 	}
-	if chosen != next.http && chosen != former { // the advice of report does not fit
+	if chosen != next.http && chosen != former { // k.report's advice does not fit a borrowed chain
 		k.warn(warning.CertificateNotReplaced, "http", problem)
 		k.warn(warning.CertificateUnusable, "http", nil)
 	} else {
@@ -64,13 +67,15 @@ func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool
 	return chosen
 }
 
-// checkHTTP returns an error if a client that needs the whole chain would refuse it.
+// checkHTTP returns an error if a client that verifies every certificate of the chain would refuse
+// it, because of a certificate's dates or extended key usage.
 func (c chain) checkHTTP(now time.Time) error {
 	return cmp.Or(c.checkDates(now), c.checkUsage(x509.ExtKeyUsageServerAuth, "serverAuth"))
 }
 
-// upTo returns the chain without a new certificate of the CA at which the chain of baseline ends,
-// such as a cross-certificate. Clients that accept baseline, which may be nil, do not need it.
+// upTo cuts the chain off before a new certificate, such as a cross-certificate, for the CA at
+// which the chain of baseline ends. Clients that accept baseline already trust that CA, so they do
+// not need the new certificate. If baseline is nil, upTo returns the whole chain.
 func (c chain) upTo(baseline *identity, now time.Time) chain {
 	if baseline == nil {
 		return c
@@ -85,7 +90,8 @@ func (c chain) upTo(baseline *identity, now time.Time) chain {
 	return c
 }
 
-// top returns the last certificate of the chain in the file. Clients have to supply its issuer.
+// top returns the last certificate of the chain that can be built from the certificate's file
+// alone. Clients must already have its issuer.
 func (id *identity) top(now time.Time) *x509.Certificate {
 	c := id.chain(nil, now)
 	return c[len(c)-1].Certificate
@@ -93,15 +99,16 @@ func (id *identity) top(now time.Time) *x509.Certificate {
 
 func isRoot(ca *x509.Certificate) bool { return hasIssued(ca, ca) }
 
-// haveSameIssuer compares the issuers' names, and their key IDs if both certificates have one.
+// haveSameIssuer reports whether a and b have the same issuer name and, if both have an authority
+// key ID, the same ID.
 func haveSameIssuer(a, b *x509.Certificate) bool {
 	lacksID := len(a.AuthorityKeyId) == 0 || len(b.AuthorityKeyId) == 0
 	return bytes.Equal(a.RawIssuer, b.RawIssuer) &&
 		(lacksID || bytes.Equal(a.AuthorityKeyId, b.AuthorityKeyId))
 }
 
-// checkAnyName returns an error if next has lost all of the node's names. The node answers to no
-// other name, so no client could use that certificate.
+// checkAnyName returns an error if id is valid for at least one of hosts, the node's names, and
+// next is valid for none. The node answers to no other name, so no client could use next.
 func (id *identity) checkAnyName(next *identity, hosts []string) error {
 	if slices.ContainsFunc(hosts, id.hasName) && !slices.ContainsFunc(hosts, next.hasName) {
 		return fmt.Errorf("the certificate in %s has none of this node's names (%s), to which "+
@@ -112,7 +119,8 @@ func (id *identity) checkAnyName(next *identity, hosts []string) error {
 
 func (id *identity) hasName(host string) bool { return id.Leaf.VerifyHostname(host) == nil }
 
-// checkNames returns an error if the certificate lacks a name of the node that baseline has.
+// checkNames returns an error if baseline is valid for one of hosts, the node's names, and id is
+// not valid for that name.
 func (id *identity) checkNames(baseline *identity, hosts []string) error {
 	var lost []string
 	for _, host := range hosts {
@@ -127,7 +135,8 @@ func (id *identity) checkNames(baseline *identity, hosts []string) error {
 		strings.Join(lost, ", "))
 }
 
-// lacksIssuerOf reports whether only the file of former has the intermediate CA that has signed id.
+// lacksIssuerOf reports whether the intermediate CA that signed id is missing from the file of id,
+// but is present in the file of former.
 func (id *identity) lacksIssuerOf(former *identity) bool {
 	return len(id.ancestry()) == 1 &&
 		slices.ContainsFunc(former.presented[1:], func(ca *x509.Certificate) bool {
@@ -135,14 +144,15 @@ func (id *identity) lacksIssuerOf(former *identity) bool {
 		})
 }
 
-// withChainOf returns the certificate followed by the chain of former instead of its own.
+// withChainOf returns a copy of id that presents the CA certificates of former in place of its own.
 func (id *identity) withChainOf(former *identity) *identity {
 	cert := *id.Certificate
 	cert.Certificate = slices.Concat([][]byte{id.Leaf.Raw}, former.Certificate.Certificate[1:])
 	return newIdentity(&cert, id.path)
 }
 
-// ancestry returns the leaf, and the CAs of its file that lie on any path from it.
+// ancestry returns the leaf, followed by every CA in its file that has issued it, directly or
+// through other CAs in the file.
 func (id *identity) ancestry() []*x509.Certificate {
 	found := []*x509.Certificate{id.Leaf}
 	for i := 0; i < len(found); i++ {
@@ -156,11 +166,11 @@ func (id *identity) ancestry() []*x509.Certificate {
 }
 
 // checkIssuers returns an error unless the chain leads to a CA that clients probably trust: the CA
-// at which the chain of baseline ends, a CA of the system, or a root of the peers. Without a
-// baseline it finds only a chain that belongs to another certificate.
+// at which the chain of baseline ends, a CA of the system, or a root CA of the peers. If baseline
+// is nil, the only wrong issuer that it detects is a file whose CAs belong to another certificate.
 func (id *identity) checkIssuers(baseline *identity, peerCAs *authorities, now time.Time) error {
 	if err := id.httpChain(peerCAs, now).checkHTTP(now); err != nil {
-		return err // of a cross-certificate, which only some clients need
+		return err // the error is about a cross-certificate, which only some clients need
 	}
 	isPublic := func(id *identity) bool {
 		return id != nil && verify(id.presented, x509.VerifyOptions{CurrentTime: now}) == nil

@@ -9,22 +9,24 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
-// selection is a node's certificates and trusted CAs. It is not changed once it is in force. Each
-// field is nil if the node has no such thing.
+// selection is a set of certificates and trusted CAs for a node. It is not changed once it is in
+// force. A field is nil if the node does not use that certificate or CA file.
 type selection struct {
 	http, peer       *identity
 	peerCA, clientCA *authorities
 }
 
-// review puts the content of the files in force, and updates the warnings. Where peers or clients
-// would refuse that content and accept the former, the former stays in force. The node could not
-// restart with such files, so that warning is urgent.
+// review puts the content of the files in force, and updates the warnings. If peers or clients
+// would refuse a file's new content but accept its former content, the former content stays in
+// force. The warning about that is urgent, because connections would fail after a restart with such
+// files.
 func (k *Keyring) review(now time.Time) {
 	files := k.loaded()
 	next, former := files, cmp.Or(k.inForce.Load(), &files)
 	if files.peer != nil {
 		problem := files.peer.checkPeer(files.peerCA, now)
-		// One of the two changes may be good, as when a renewal coincides with a wrong CA file.
+		// If the new certificate and the new CA file do not work together, one of them may still be good,
+		// as when a renewal coincides with a wrong CA file. Try each alone, and then neither.
 		choices := []selection{
 			{peer: former.peer, peerCA: files.peerCA}, {peer: files.peer, peerCA: former.peerCA}, *former,
 		}

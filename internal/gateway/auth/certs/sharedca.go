@@ -10,9 +10,11 @@ import (
 	"time"
 )
 
-// The peers' CA vouches for every CA below it, and so for the clients if their CA is there. Nodes
-// may have certificates from that CA too, so a node refuses only those that no node could use, and
-// warns about the rest. The link between the CAs may be a certificate that only clients have.
+// Trusting the peers' CA means trusting every CA below it. If the clients' CA is among them, client
+// certificates are also valid for the peer port. Nodes may have certificates from that client CA
+// too, so a node refuses only the certificates that no node could use (see refuseClient), and warns
+// about the rest. The certificate that links the two CAs may be one that only clients have, so the
+// node also examines the chains that callers present.
 
 var errClientAsPeer = errors.New("tls: the certificate is a client's, not a node's: it comes " +
 	"from a CA in --client-ca, and lacks the extended key usage serverAuth")
@@ -64,7 +66,7 @@ func (k *Keyring) noteSharedChain(presented []*x509.Certificate) bool {
 	if s.clientCA == nil || s.peerCA == nil {
 		return false
 	}
-	chains, _ := verifiedChains(presented, x509.VerifyOptions{ // none after an error
+	chains, _ := verifiedChains(presented, x509.VerifyOptions{ // an error means no chains
 		Roots: s.peerCA.pool, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	for _, c := range chains {
@@ -76,7 +78,8 @@ func (k *Keyring) noteSharedChain(presented []*x509.Certificate) bool {
 	return false
 }
 
-// refuseClient fails for a caller that claims to be a node, and has a client's certificate.
+// refuseClient returns an error if a caller that connects as a node presents a client's
+// certificate: one that comes from a client CA, and is not valid for a server.
 func (k *Keyring) refuseClient(s tls.ConnectionState) error {
 	if k.noteSharedChain(s.PeerCertificates) && k.verifyPeer(s) != nil {
 		return errClientAsPeer

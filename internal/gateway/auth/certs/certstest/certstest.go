@@ -1,4 +1,5 @@
-// Package certstest creates the certificates of an operator's own PKI, also faulty ones, for tests.
+// Package certstest creates certificates for tests, including faulty ones, like those from an
+// operator's own PKI.
 package certstest
 
 import (
@@ -24,7 +25,8 @@ type Cert struct {
 // ago for a year.
 type Option func(*x509.Certificate)
 
-// Days makes a certificate valid between two days, counted from now.
+// Days makes a certificate valid from first days after now until last days after now. Either number
+// may be negative.
 func Days(first, last int) Option {
 	return func(c *x509.Certificate) {
 		c.NotBefore, c.NotAfter = time.Now().AddDate(0, 0, first), time.Now().AddDate(0, 0, last)
@@ -54,7 +56,7 @@ func (ca *Cert) Node(options ...Option) *Cert {
 	}, newKey(), options)
 }
 
-// Reissue signs another certificate for the name and key of a CA.
+// Reissue returns a new CA certificate, signed by ca, with the name and key of the CA other.
 func (ca *Cert) Reissue(other *Cert, options ...Option) *Cert {
 	return ca.sign(&x509.Certificate{Subject: other.Subject, IsCA: true, KeyUsage: other.KeyUsage},
 		other.key, options)
