@@ -20,7 +20,8 @@ type Application struct {
 	// one that puts upgrades on hold. They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
-	// CountsMemory means that data_bytes is about the memory that the data takes, as in the store.
+	// CountsMemory is true if data_bytes approximates the memory that the data occupies, as it does in
+	// the store.
 	CountsMemory bool
 
 	Errors     Table  // added to the built-in error table
@@ -40,7 +41,8 @@ type Application struct {
 // the store.
 func (a *Application) IsService() bool { return len(a.Operations) > 0 }
 
-// ShownSettings returns the settings as clients see them. Only the store has limits of scripts.
+// ShownSettings returns the settings as clients see them. It omits the script limits for a service,
+// because only the store has such limits.
 func (a *Application) ShownSettings(s api.Settings) api.Settings {
 	if a.IsService() {
 		return s.WithoutScriptLimits()
@@ -76,8 +78,8 @@ func (a *Application) OperationNames() []string {
 	return names
 }
 
-// DataName returns the name under which backups record the application: that of a service, "log"
-// for a drystone.Log, or "drystone" for the store.
+// DataName returns the name under which backups record the application: a service's Name, "log" for
+// a drystone.Log, or "drystone" for the store.
 func (a *Application) DataName() string {
 	switch {
 	case a.Name != "":

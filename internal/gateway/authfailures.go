@@ -13,7 +13,8 @@ type AuthFailures struct {
 	Handshake       atomic.Uint64 // refused TLS handshakes, and clients without the required TLS
 }
 
-// Count counts a request that was refused with a code. It ignores the codes of other failures.
+// Count increments the counter for a request that was refused with the given code. It ignores codes
+// that are unrelated to authentication, permissions and TLS.
 func (f *AuthFailures) Count(code api.Code) {
 	switch code {
 	case CodeUnauthenticated:
@@ -25,7 +26,7 @@ func (f *AuthFailures) Count(code api.Code) {
 	}
 }
 
-// ByReason returns the counts under the labels of the metrics.
+// ByReason returns the counts, keyed by the reason with which the metrics label them.
 func (f *AuthFailures) ByReason() map[string]uint64 {
 	return map[string]uint64{
 		"unauthenticated": f.Unauthenticated.Load(), "forbidden": f.Forbidden.Load(),

@@ -30,8 +30,9 @@ func (c *Call) FreezeBackup(ctx context.Context) (backup io.WriterTo, release fu
 	return backup, release, nil
 }
 
-// AdmitBackup does all that FreezeBackup does before it freezes the state. So it shows whether a
-// backup could begin, without a view of a program's database. The caller must call release.
+// AdmitBackup runs the steps of FreezeBackup that come before freezing the state. It therefore
+// shows whether a backup could begin, without taking a frozen view of the application's database.
+// If it succeeds, the caller must call release.
 func (c *Call) AdmitBackup(ctx context.Context) (release func(), _ *Error) {
 	if e := c.checkRole(); e != nil {
 		return nil, e
@@ -51,9 +52,11 @@ func (c *Call) AdmitBackup(ctx context.Context) (release func(), _ *Error) {
 	return release, nil
 }
 
-// readAcknowledged queries this node once it has applied all acknowledged writes. A linearizable
-// read alone is not enough: a node with a full disk has the leader answer it. A view comes
-// with the leader's time at that read.
+// readAcknowledged runs a query of the given kind on this node, once the node has applied all
+// acknowledged writes. A linearizable read alone is not enough, because a node with a full disk has
+// the leader answer it. So a linearizable read first obtains a log index, and a stale read then
+// waits until this node has applied that index. The result of a ViewQuery carries the leader's time
+// from the first read.
 func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 	result api.ReadResult, _ *Error,
 ) {

@@ -126,12 +126,14 @@ func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code
 	return api.CodeOverload
 }
 
-// AwaitTurn gives up after maxTurnWait, or when the queue has not moved for stalledQueue.
+// AwaitTurn gives up after maxTurnWait in total, or when the byte budget's queue has not advanced
+// for the duration stalledQueue.
 const stalledQueue, maxTurnWait = 2 * time.Second, 30 * time.Second
 
-// AwaitTurn grows a claim to total bytes, and returns "". It is for a protocol whose clients set no
-// timeout, and waits for as long as the claims before it are served. If that fails, it returns the
-// code with which to refuse the request, but not before minWait.
+// AwaitTurn waits in the byte budget's queue until claim has grown to total bytes, and returns "".
+// It is for a protocol whose clients set no timeout, so it keeps waiting while the queue advances,
+// up to maxTurnWait. If the wait fails, it returns the code with which to refuse the request. It
+// does not give up before minWait has passed, unless the node is shutting down.
 func (g *Gateway) AwaitTurn(claim *budget.Claim, total int64, minWait time.Duration) api.Code {
 	ctx, cancel := context.WithTimeout(g.draining, max(maxTurnWait, minWait))
 	defer cancel()
@@ -170,7 +172,8 @@ func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.
 	return larger, c.waitForBudget(ctx, c.bodyClaim+int64(bytes))
 }
 
-// largestReply returns the size that the call's reply cannot exceed, unless it is one value.
+// largestReply returns the maximum size of the call's reply. A reply that consists of a single
+// stored value may be larger.
 func (c *Call) largestReply() uint64 {
 	if !c.isRedisWrite() {
 		return MaxReplyBytes

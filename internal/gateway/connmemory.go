@@ -12,22 +12,26 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/budget"
 )
 
-// The byte budget ignores whatever is below 32 KiB, which thousands of connections could each hold
-// several times. So the number of connections follows the node's memory, and each is charged for
-// its buffers, headers, and small bodies and replies. The charges draw on a budget of their own, so
-// that they never wait behind large requests. When that is used up, connections stop reading, and
-// those whose clients have stalled are closed.
+// The byte budget does not count bodies and replies below 32 KiB, but thousands of connections
+// could each hold several buffers of that size. So the limit on connections depends on the node's
+// memory, and each connection is charged for its buffers, headers, and small bodies and replies.
+// These charges count against a separate budget, so that they never wait behind large requests.
+// When that budget is exhausted, connections stop reading, and the connections of stalled clients
+// are closed.
 
 const (
-	// connectionBytes is about the most that a connection takes without being charged: its goroutines
-	// and freeConnBytes. TLS adds tlsBytes.
+	// connectionBytes estimates the maximum memory that a connection uses without being charged: its
+	// goroutines and freeConnBytes. TLS adds tlsBytes.
 	connectionBytes, tlsBytes = 32 << 10, 16 << 10
-	// freeConnBytes is enough for an ordinary request, which therefore never waits.
+	// freeConnBytes is how much memory a connection may hold without a claim. It is enough for an
+	// ordinary request, which therefore never waits for memory.
 	freeConnBytes = 20 << 10
-	// inputCopies is how much memory a byte of input takes, with its buffer and what is made of it.
+	// inputCopies is how many bytes are charged for each byte of input. It covers the input buffer and
+	// the data that is parsed from it.
 	inputCopies = 4
-	// turnBytes is what a connection waits for beyond its need. If each waited only for its next read,
-	// partial requests would fill the budget and block each other.
+	// turnBytes is the extra memory that a connection claims, beyond its current need, when it has to
+	// wait. If each connection waited only for enough memory for its next read, partial requests would
+	// fill the budget and block each other.
 	turnBytes = 128 << 10
 	// maxHandshakeBytes bounds a client's part of a TLS handshake, whose buffer is never freed.
 	maxHandshakeBytes = 16 << 10
@@ -35,13 +39,15 @@ const (
 	// assumedMemory stands in for a node's memory if that is not known.
 	assumedMemory = 4 << 30
 
-	reserveTimeout = 30 * time.Second // of a wait for memory, after which the connection ends
-	// stalledTimeout is how long a client may keep a charged connection waiting if memory is short.
+	// reserveTimeout is how long a connection may wait for memory before it is closed.
+	reserveTimeout = 30 * time.Second
+	// stalledTimeout is how long a charged connection may wait for its client to send or receive data
+	// while the connection's budget is exhausted.
 	stalledTimeout = time.Second
-	// anonymousTimeout is how long a connection that has shown no token may go without a request.
-	// It begins again after a pause of the process.
+	// anonymousTimeout is how long a connection that has not presented a token may stay open without a
+	// request. The timeout restarts after a pause of the process.
 	anonymousTimeout = 7 * time.Second
-	// shedEvery is the minimum time between two searches for connections to close at once.
+	// shedEvery is the minimum interval at which shedIfOverdrawn searches for connections to close.
 	shedEvery = 50 * time.Millisecond
 )
 
@@ -50,16 +56,17 @@ var (
 	errLargeHandshake = errors.New("tls: the client's handshake is larger than 16 KiB")
 )
 
-// connectionMemory is the memory of all client connections.
+// connectionMemory holds the limits on the memory of all client connections.
 type connectionMemory struct {
 	maxConnections int
-	// Connections that have shown no token have their own budget, so they delay no other.
+	// Connections that have not presented a token have their own budget, anonymous, so that they
+	// cannot delay the other connections.
 	shared, anonymous *budget.Budget
-	shedAt            atomic.Int64 // see Connections.now
+	shedAt            atomic.Int64 // when shedIfOverdrawn last searched; see Connections.now
 }
 
-// FitMemory limits the connections to what a node with so many bytes of memory can hold; 0 means
-// that its memory is not known. Call it before Listen.
+// FitMemory sets the maximum number of connections, and their memory budgets, from bytes, the size
+// of the node's memory. A size of 0 means that it is not known. Call FitMemory before Listen.
 func (b *Connections) FitMemory(bytes int64, hasTLS bool) {
 	m, each := &b.memory, int64(connectionBytes)
 	if hasTLS {
@@ -72,13 +79,15 @@ func (b *Connections) FitMemory(bytes int64, hasTLS bool) {
 	m.anonymous = budget.New(shares.AnonymousBuffers.Of(bytes))
 }
 
-// charge is the memory that a connection holds. Its claim is for the part above freeConnBytes.
+// charge tracks the memory that a connection holds. Its claim covers only the part above
+// freeConnBytes.
 type charge struct {
-	input   atomic.Int64 // for its buffers, and the head of a request
-	payload atomic.Int64 // for the small body and reply of its call
+	input   atomic.Int64 // bytes for the connection's buffers and a request's header
+	payload atomic.Int64 // bytes for the small body and reply of the connection's call
 	claimed atomic.Int64
-	pool    atomic.Pointer[budget.Budget] // of the claim
-	// awaitedAt is since when a connection with a claim waits for its client, or 0.
+	pool    atomic.Pointer[budget.Budget] // the budget that the claim counts against
+	// awaitedAt is when a charged connection began to wait for its client (see Connections.now). It is
+	// 0 if the connection is not waiting.
 	awaitedAt atomic.Int64
 
 	open   context.Context // ends when the connection is closed
@@ -115,21 +124,22 @@ func (c *Conn) stopCharging() {
 	c.charge.claim.Release()
 }
 
-// HoldInput sets the memory that the protocol holds for this connection, without waiting. Read adds
-// to it, so the protocol must call HoldInput after each request.
+// HoldInput records how many bytes the protocol holds for this connection's input, without waiting
+// for memory. Read increases that count, so the protocol must call HoldInput after each request.
 func (c *Conn) HoldInput(bytes int) {
 	c.charge.input.Store(int64(bytes))
 	c.updateClaim(0)
 }
 
-// ReserveInput adds to the memory that HoldInput has set. It waits until that is free, and reports
-// whether it was. If not, the protocol must close the connection.
+// ReserveInput adds bytes to the count that HoldInput has set. It waits up to reserveTimeout for
+// that memory, and reports whether it was reserved. If not, the protocol must close the connection.
 func (c *Conn) ReserveInput(bytes int) bool {
 	c.charge.input.Add(int64(bytes))
 	return c.updateClaim(reserveTimeout)
 }
 
-// Handshake runs a TLS handshake over an idle connection, and fails if the client's part is large.
+// Handshake runs a TLS handshake over an idle connection. It fails if the client has sent more than
+// maxHandshakeBytes.
 func (c *Conn) Handshake(secure interface{ Handshake() error }) error {
 	if err := secure.Handshake(); err != nil {
 		return err
@@ -144,7 +154,8 @@ func (c *Conn) Handshake(secure interface{ Handshake() error }) error {
 // IsCharged reports whether the connection holds more memory than an ordinary request needs.
 func (c *Conn) IsCharged() bool { return c.charge.claimed.Load() > 0 }
 
-// HoldsScarceMemory reports whether the connection is charged, and half of its budget is in use.
+// HoldsScarceMemory reports whether the connection is charged for memory (see IsCharged) while more
+// than half of the budget that it shares with other connections is in use.
 func (c *Conn) HoldsScarceMemory() bool {
 	if !c.IsCharged() {
 		return false
@@ -160,14 +171,16 @@ func (c *Conn) holdPayload(bytes int64) {
 	}
 }
 
-// reservePayload is like holdPayload, but waits for half of the time until a deadline.
+// reservePayload is like holdPayload, but waits for the memory, for at most half of the time that
+// remains until deadline. It reports whether the memory was reserved.
 func (c *Conn) reservePayload(bytes int64, deadline time.Time) bool {
 	c.charge.payload.Store(bytes)
 	return c.updateClaim(max(1, time.Until(deadline)/2))
 }
 
-// updateClaim makes the claim cover what the connection holds, and reports whether it does. With a
-// timeout of 0 the memory is in use already, and the claim may overdraw the budget.
+// updateClaim resizes the connection's claim to cover the memory that the connection holds, and
+// reports whether it succeeded. It waits for at most timeout. A timeout of 0 means that the memory
+// is already in use, so the claim grows at once and may overdraw the budget.
 func (c *Conn) updateClaim(timeout time.Duration) bool {
 	h := &c.charge
 	want := max(0, h.input.Load()+h.payload.Load()-freeConnBytes)
@@ -198,15 +211,17 @@ func (c *Conn) updateClaim(timeout time.Duration) bool {
 	return true
 }
 
-// awaitClient records that the connection begins a read or write that only its client can end.
+// awaitClient records the time at which a charged connection begins a read or write, which may
+// block until the client sends or receives data. shed uses that time to find stalled clients.
 func (c *Conn) awaitClient() {
 	if c.IsCharged() {
 		c.charge.awaitedAt.Store(c.budget.now())
 	}
 }
 
-// closeStalled closes the connections that have outlived anonymousTimeout, and those that have
-// outlived stalledTimeout if their budget is used up. The caller holds mu.
+// closeStalled closes the anonymous connections that have been inactive for anonymousTimeout. If a
+// budget is exhausted, it also closes that budget's charged connections that have waited for their
+// clients for longer than stalledTimeout. The caller holds mu.
 func (b *Connections) closeStalled() {
 	for _, pool := range []*budget.Budget{b.memory.shared, b.memory.anonymous} {
 		if used, waiting := pool.Usage(); waiting > 0 || used > pool.Size() {
@@ -224,7 +239,9 @@ func (b *Connections) closeStalled() {
 	}
 }
 
-// shedIfOverdrawn bounds the memory that was taken without waiting, such as unread replies.
+// shedIfOverdrawn closes stalled connections if more than 1.5 times the size of pool is in use.
+// This limits the memory that is claimed without waiting, such as for replies that clients have not
+// read.
 func (b *Connections) shedIfOverdrawn(pool *budget.Budget) {
 	now, last := b.now(), b.memory.shedAt.Load()
 	if used, _ := pool.Usage(); used > pool.Size()/2*3 && now-last > int64(shedEvery) &&
@@ -235,7 +252,7 @@ func (b *Connections) shedIfOverdrawn(pool *budget.Budget) {
 	}
 }
 
-// shed closes the connections that draw on a budget, and have waited for their clients for longer
+// shed closes the connections that are charged to pool and have waited for their clients for longer
 // than timeout. The caller holds mu.
 func (b *Connections) shed(pool *budget.Budget, timeout time.Duration) {
 	now, closed := b.now(), 0

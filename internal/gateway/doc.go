@@ -20,6 +20,11 @@
 //     is the part of the budget that it has reserved.
 //   - The [Outcome] of a failed call is not_applied, applied or unknown. An [Error] carries it,
 //     with a code from the one error [Table] and advice on retrying.
+//   - A trial is the first attempt at a request, with low limits. A long request needs more steps
+//     (the unit of work that max-script-steps limits) than a trial has. It waits for the node's
+//     long-request turn, which one request holds at a time.
+//   - On a node that requires tokens, a connection is anonymous until it presents a known token. A
+//     connection is charged while it holds more memory than an ordinary request needs.
 //
 // # The flow
 //

@@ -31,8 +31,8 @@ type Error struct {
 	Refused   bool   // the error comes from a service's own code, so its text must not be altered
 	Step      int    // 1-based index of the transaction step that failed, or 0
 
-	Acknowledged bool // an ack has ended the lease that the request names
-	AtWaitLimit  bool // the node has no room for one more blocked request
+	Acknowledged bool // the request names a lease that an ack has already ended
+	AtWaitLimit  bool // the node is at its limit on blocked requests
 }
 
 func (e *Error) Error() string { return e.Detail }

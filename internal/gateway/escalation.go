@@ -49,7 +49,8 @@ func (c *Call) escalate(ctx context.Context, a *node.Attempt) {
 	}
 }
 
-// runAsLongRequest waits for the call's turn, and resubmits a trial with the full limits.
+// runAsLongRequest handles an attempt that has exceeded the low limits of a trial. It waits for the
+// node's long-request turn, and then resubmits the attempt with the full limits.
 func (c *Call) runAsLongRequest(ctx context.Context, a *node.Attempt) {
 	if !c.awaitLongTurn(ctx) {
 		a.Refuse(api.CodeLongScript)
@@ -67,8 +68,9 @@ func (c *Call) runAsLongRequest(ctx context.Context, a *node.Attempt) {
 	c.escalate(ctx, a) // the call keeps its turn if the log entry had no steps left
 }
 
-// prepareForNextEntry prepares another attempt of a write whose log entry had no steps left. It
-// returns a refusal if the call has waited too long.
+// prepareForNextEntry prepares another attempt of a write that was refused because earlier requests
+// in its log entry had used up the entry's steps. It returns a refusal code if the call has waited
+// too long, or its client has given up.
 func (c *Call) prepareForNextEntry() (refusal api.Code) {
 	if c.turnWaitLeft() < 0 {
 		return api.CodeLongScript

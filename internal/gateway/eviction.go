@@ -8,25 +8,28 @@ import (
 	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
-// Every connection is anonymous until its first request. So a few recent ones are closed last, or
-// new clients would close each other at a node that is full of idle connections with tokens.
+// Every connection is anonymous until its first request presents a token. So while there are at
+// most maxNewcomers anonymous connections, those that have been inactive for less than newcomerAge
+// are closed last. Otherwise new clients would evict each other at a node that is full of idle,
+// authenticated connections.
 const (
 	maxNewcomers = 8
 	newcomerAge  = time.Second
 )
 
-// source counts the connections from one machine that have shown no token.
+// source counts the anonymous connections from one client machine.
 type source struct {
 	address     netip.Addr
 	connections int
 }
 
-// RequireTokens lets the limit close a connection that has shown no token even while it is busy.
-// It also takes them from the machine that has the most, so that a flood from one machine does not
-// interrupt the TLS handshakes of another. Call it before Listen.
+// RequireTokens makes every connection anonymous until it presents a token. At the connection
+// limit, an anonymous connection may be closed even while it is busy. The client machine with the
+// most anonymous connections loses one first, so that a flood from one machine does not interrupt
+// the TLS handshakes of another. Call RequireTokens before Listen.
 func (b *Connections) RequireTokens() { b.anonymous = map[netip.Addr]*source{} }
 
-// SetAuthenticated records that the connection has shown a known token.
+// SetAuthenticated records that the connection has presented a known token.
 func (c *Conn) SetAuthenticated() {
 	if c.authenticated.Load() {
 		return
@@ -38,7 +41,8 @@ func (c *Conn) SetAuthenticated() {
 	c.chargeTo(c.budget.memory.shared)
 }
 
-// addAnonymous counts a new connection for its source. The caller holds mu.
+// addAnonymous counts a new connection as anonymous, under its client's address. It does nothing
+// unless RequireTokens was called. The caller holds mu.
 func (b *Connections) addAnonymous(c *Conn) {
 	if b.anonymous == nil {
 		return
@@ -65,8 +69,11 @@ func (b *Connections) removeAnonymous(c *Conn) {
 	c.source = nil
 }
 
-// nextVictim returns the connection to close for a new one, or nil if none may be closed. The
-// caller holds mu.
+// nextVictim returns the connection to close to make space for a new one, or nil if none may be
+// closed. It chooses the candidate with the highest rank. Ranks are compared first by class:
+// unauthenticated (1), authenticated (0) or newcomer (-1). Ties go to the connection whose source
+// has more anonymous connections, and then to the one that has been inactive longer. The caller
+// holds mu.
 func (b *Connections) nextVictim(now int64) (victim *Conn) {
 	var highest [3]int64
 	for c := range b.open {
@@ -75,7 +82,7 @@ func (b *Connections) nextVictim(now int64) (victim *Conn) {
 			!(c.uploading.Load() && inactive > int64(stalledUpload)) {
 			continue
 		}
-		rank := [3]int64{2: inactive} // its class, the connections of its source, its age
+		rank := [3]int64{2: inactive} // class, connections of its source, inactive time
 		switch {
 		case c.authenticated.Load():
 		case c.source == nil:

@@ -87,7 +87,7 @@ func (c *Call) newAttempt() *node.Attempt {
 	return a
 }
 
-// request returns the call's write as the log holds it.
+// request returns the call's write in the form in which the log stores it.
 func (c *Call) request() api.Request {
 	return api.Request{Identity: c.identity, Kind: c.Operation.RequestKind, Command: c.Encoded}
 }

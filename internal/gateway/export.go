@@ -7,9 +7,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// FreezeExport sets Result to a view of the machine (statemachine.Traits.View) with every write
-// that was acknowledged before the call. The call's timeout applies only to this step. The caller
-// must call release when it has written the export.
+// FreezeExport sets Result.View to a frozen view of the state machine (statemachine.Traits.View)
+// that includes every write that was acknowledged before the call. The call's timeout applies only
+// to this step. The caller must call release when it has written the export.
 func (c *Call) FreezeExport(ctx context.Context) (release func(), _ *Error) {
 	if e := c.checkRole(); e != nil {
 		return nil, e
@@ -26,8 +26,9 @@ func (c *Call) FreezeExport(ctx context.Context) (release func(), _ *Error) {
 	return func() { c.Result.View = nil; free() }, c.resolveRead(&result)
 }
 
-// Spool wraps the writer of a frozen state, which then runs ahead of a slow client while memory is
-// short. It runs on another goroutine, and the result can be written once.
+// Spool wraps a frozen state so that, while memory is short, its output is buffered on disk and
+// need not wait for a slow client (see node.Node.Spool). frozen.WriteTo then runs on another
+// goroutine. The returned value can be written only once.
 func (g *Gateway) Spool(frozen io.WriterTo) io.WriterTo {
 	if g.config.Spool == nil {
 		return frozen

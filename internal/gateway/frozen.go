@@ -8,8 +8,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// FrozenUse is a reason to keep a frozen state for a client. Such a state shares less memory with
-// the live one the longer it lasts, so a node limits their number.
+// FrozenUse is a purpose for which the node keeps a frozen copy of its state for a client. The
+// longer such a copy is kept, the less memory it shares with the live state, so a node limits the
+// number of copies.
 type FrozenUse uint8
 
 // The uses of a frozen state.
@@ -21,8 +22,10 @@ const (
 	frozenUses
 )
 
-// frozenSlots are semaphores. Each use has a slot of its own, so that slow clients of one use
-// cannot starve another: a token with the role read must not be able to prevent a backup.
+// frozenSlots holds the semaphores that limit the number of frozen states; each state takes one
+// semaphore slot. Besides the shared slots, each FrozenUse has a slot of its own, so that slow
+// clients of one use cannot starve another: a token with the role read must not be able to prevent
+// a backup.
 type frozenSlots struct {
 	own    [frozenUses]chan struct{}
 	shared chan struct{}
@@ -36,17 +39,17 @@ func newFrozenSlots() frozenSlots {
 	return s
 }
 
-// HoldFrozen takes a slot for a frozen state, and waits up to timeout for one. The caller must call
-// release when it has dropped the state.
+// HoldFrozen acquires a semaphore slot that allows the caller to keep one frozen state, and waits
+// up to timeout if none is free. The caller must call release when it has dropped the state.
 func (c *Call) HoldFrozen(ctx context.Context, use FrozenUse, timeout time.Duration) (
 	release func(), _ *Error,
 ) {
 	own, shared := c.gateway.frozen.own[use], c.gateway.frozen.shared
 	busy := "streaming its maximum of backups, exports and large replies"
-	if use == ForScript { // it also takes a core and max_script_bytes
+	if use == ForScript { // no shared slot: a script also uses a CPU core and max_script_bytes
 		shared, busy = nil, "running 1 long read-only script"
 	}
-	for _, slots := range []chan struct{}{own, shared} { // in this order, even during a shutdown
+	for _, slots := range []chan struct{}{own, shared} { // take a free slot, even during a shutdown
 		select {
 		case slots <- struct{}{}:
 			return func() { <-slots }, nil

@@ -10,13 +10,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// This file explains serve --hold-upgrades to operators and clients. The hold itself is in the
-// handshake; see wire.FeatureHold.
+// This file builds the warnings and errors that explain serve --hold-upgrades to operators and
+// clients. The hold itself is implemented in the peer handshake; see wire.FeatureHold.
 
-// heldVersion returns the version at which the flag keeps the cluster.
+// heldVersion returns the cluster version at which --hold-upgrades keeps the cluster.
 func heldVersion(s *api.Status) uint64 { return max(s.ClusterVersion, api.MinHeldVersion) }
 
-// warnOfHold adds a warning to the status of a node that runs with the flag.
+// warnOfHold adds a warning to the status of a node that runs with --hold-upgrades.
 func (g *Gateway) warnOfHold(s *api.Status) {
 	switch {
 	case !slices.Contains(s.HeldBy, s.NodeID):
@@ -29,7 +29,7 @@ func (g *Gateway) warnOfHold(s *api.Status) {
 				api.ReleaseOf(s.ClusterVersion))
 		}
 		s.Warn(warning.HoldTooLate, message)
-	case s.StaleMs != api.NeverHeardMs: // until it has caught up, it may still find a higher version
+	case s.StaleMs != api.NeverHeardMs: // a node that has not caught up may find a higher version
 		condition := ""
 		for _, c := range g.tokens.Load().known {
 			if c.principal.Role == operation.BackupAgent && heldVersion(s) < api.BackupRoleSince {
@@ -43,8 +43,8 @@ func (g *Gateway) warnOfHold(s *api.Status) {
 	}
 }
 
-// heldError returns the error for a feature whose cluster version the flag holds back, or nil if
-// it does not.
+// heldError returns the error for a feature that needs the given cluster version, if
+// --hold-upgrades keeps the cluster below that version. Otherwise it returns nil.
 func heldError(s *api.Status, feature string, version uint64) *Error {
 	if len(s.HeldBy) == 0 || version <= heldVersion(s) {
 		return nil

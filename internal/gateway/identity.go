@@ -53,7 +53,8 @@ func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
 
-// unguarded returns the call's write as deduplication compares it; see statemachine.Traits.
+// unguarded returns the call's write in the form that deduplication compares: without its guard,
+// which is a condition that may differ between attempts. See statemachine.Deduplication.
 func (c *Call) unguarded() api.Request {
 	r, strip := c.request(), c.Operation.WithoutGuard
 	if strip != nil && c.gateway.HasVersion(api.GuardsSince) {

@@ -29,8 +29,8 @@ type Encoding uint8
 const (
 	Raw     Encoding = iota // the body is one value
 	JSON                    // the body is a JSON document
-	Binary                  // the body has any number of values, as the log holds them
-	Command                 // a Log's command, whose base64 must fit a JSON body
+	Binary                  // the body has any number of values, in the log's encoding
+	Command                 // a command of a drystone.Log; its base64 form must fit in a JSON body
 )
 
 // A JSON body may be larger than its value. Escaping turns one byte into up to six (\u0001), and
@@ -64,8 +64,8 @@ func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 	return limit, size <= limit
 }
 
-// HashValueFits returns the setting max_value_bytes, and whether a hash may hold a value of this
-// size, which may be a little larger.
+// HashValueFits returns the setting max_value_bytes, and whether a hash may hold a value of size
+// bytes. The limit for a hash value may be a little above the setting; see api.MaxHashValueBytes.
 func (g *Gateway) HashValueFits(size uint64) (setting uint64, ok bool) {
 	setting, ok = g.BodyLimit(Raw, size) // a size above the setting refreshes the cluster version too
 	return setting, ok || size <= api.MaxHashValueBytes(setting, g.clusterVersion.Load())
@@ -99,8 +99,9 @@ func (g *Gateway) CheckValues(values [][]byte) *Error {
 	return nil
 }
 
-// tooLarge returns the error for a value over max_value_bytes. A node that has not loaded the
-// setting has compared with the default, so its refusal must not be final.
+// tooLarge returns the error for a value over max_value_bytes. If the node has not loaded that
+// setting yet, the value was compared with the default, so tooLarge returns a retryable error
+// instead.
 func (g *Gateway) tooLarge(format string, arguments ...any) *Error {
 	if e := g.ValueLimitUnknown(); e != nil {
 		return e
@@ -108,8 +109,8 @@ func (g *Gateway) tooLarge(format string, arguments ...any) *Error {
 	return Errorf(api.CodeValueTooLarge, format, arguments...)
 }
 
-// ValueLimitUnknown returns an error that invites a retry if BodyLimit is only the default, because
-// the node has not loaded the cluster's settings. Otherwise it returns nil.
+// ValueLimitUnknown returns a retryable error if the node has not loaded the cluster's settings, so
+// that BodyLimit is based on the default of max_value_bytes. Otherwise it returns nil.
 func (g *Gateway) ValueLimitUnknown() *Error {
 	s, ok := g.LocalStatus()
 	if !ok || s.Settings.MaxValueBytes > 0 || s.Health == api.HealthOK {
@@ -139,8 +140,8 @@ func (g *Gateway) refreshValueLimit() uint64 {
 	return s.Settings.MaxValueBytes
 }
 
-// RequestRoom returns the size of the largest request that this node has memory for beside its
-// data. One value always fits.
+// RequestRoom returns the size of the largest request for which this node has memory in addition to
+// its data. The result is at least the maximum size of one value, but at most api.MaxRequestBytes.
 func (g *Gateway) RequestRoom() int {
 	s, _ := g.LocalStatus()
 	if g.config.MemoryBytes == 0 {

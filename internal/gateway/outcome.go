@@ -16,8 +16,8 @@ func (c *Call) UnknownOutcome(detail string) *Error {
 	return c.unknownOutcome(detail, c.gateway.HasVersion(api.RetryByIDSince))
 }
 
-// unknownOutcome is UnknownOutcome. byID is true if a write without a key can be retried with its
-// request ID as the key.
+// unknownOutcome implements UnknownOutcome. byID is true if a write without an idempotency key can
+// be retried with its request ID as the key.
 func (c *Call) unknownOutcome(detail string, byID bool) *Error {
 	e := NewError(api.CodeOutcomeUnknown, detail)
 	idempotent := c.Operation != nil && c.Operation.Idempotent
@@ -53,7 +53,8 @@ func (c *Call) unknownOutcome(detail string, byID bool) *Error {
 // after it has recovered from the panic.
 func (c *Call) PanicError() *Error {
 	if c.submitted {
-		// The node may have delivered the result, and then does not keep it for a retry by request ID.
+		// Do not advise a retry by request ID. The node may already have delivered the result, and in
+		// that case does not keep it for such a retry.
 		return c.unknownOutcome("The server hit a bug after it submitted the request to the log.", false)
 	}
 	return NewError(CodeInternal, "The server hit a bug before it submitted the request to the log.")

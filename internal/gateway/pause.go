@@ -10,24 +10,28 @@ import (
 )
 
 // While a node's process is paused, its kernel still receives requests. Their clients retry at
-// other nodes. If the pause outlasts the retention, the keys of those retries have expired when the
-// node reads the first copies, and the copies would take effect again. A request does not show its
-// age, so the node refuses all writes with a key for a moment after such a pause.
+// other nodes. If the pause outlasts the retention (request_retention_ms), the idempotency keys of
+// those retries have expired by the time the node reads the original copies, which would then take
+// effect a second time. The node cannot determine the age of a request, so it refuses all writes
+// with an idempotency key for a short time after such a pause.
 //
-// With the default retention, a pause is long from 300 s on. The other half of the retention covers
-// the time that a copy needs to reach the node, and then the log.
+// A pause counts as long if it exceeds half the retention: 300 s with the default retention of 600
+// s. The other half of the retention covers the time that a copy needs to reach the node, and then
+// the log.
 //
 // A copy can still outlive its key and take effect again in these cases:
 //   - The client, a proxy or the network has held it for more than half the retention.
 //   - It waited at a node whose clock stood still, as in a suspended machine.
-//   - The node reads it only after the refusals, as behind a blocking command in a Redis pipeline.
+//   - The node reads it only after the period of refusals has ended, for example because it is
+//     behind a blocking command in a Redis pipeline.
 //   - A service reads it after a pause, and passes its key to a call in the same process.
 
 const (
 	// refusalAfterPause is how long a node refuses writes with a key after a long pause. It outlasts
 	// the 2.5 s for which one Redis command can hold up the rest of its pipeline.
 	refusalAfterPause = 3 * time.Second
-	// minLongPause keeps a very short retention from turning each delay of Tick into a pause.
+	// minLongPause is the minimum length of a long pause. Without it, a very short retention would
+	// make every delayed call of Tick count as a pause.
 	minLongPause = 2 * time.Second
 )
 
@@ -35,7 +39,7 @@ const (
 // in nanoseconds since started.
 type pauseDetector struct {
 	started     time.Time
-	longPause   atomic.Int64 // the shortest gap that counts; 0 before the first Tick
+	longPause   atomic.Int64 // a gap above this is a long pause; 0 before the first Tick
 	tickedAt    atomic.Int64
 	refusalsEnd atomic.Int64 // the end of the refusals after the last long pause, or 0
 }
@@ -61,8 +65,9 @@ func (p *pauseDetector) endsLongPause(now int64) bool {
 	return longPause > 0 && now-p.tickedAt.Load() > longPause
 }
 
-// checkPause returns an error if the call is a write with a key, and may have waited during a long
-// pause. A write in a session needs no check, because its sequence number never becomes new again.
+// checkPause returns an error if the call is a write with an idempotency key, and may have waited
+// during a long pause. A write in a session needs no check, because a sequence number that has been
+// used is never accepted as new again.
 func (c *Call) checkPause() *Error {
 	if c.identity.Key == "" || c.Operation.Read || c.caller.InProcess || c.gateway.IsDraining() {
 		return nil

@@ -12,8 +12,8 @@ import (
 // Principal is an authenticated caller; see Gateway.Authenticate. The zero value may only call
 // public operations.
 type Principal struct {
-	// Name is the name of the caller's token, or "" if it has shown no known token. It is the scope of
-	// the caller's idempotency keys, sessions and request IDs.
+	// Name is the name of the caller's token, or "" if the caller has not presented a known token. It
+	// is the scope of the caller's idempotency keys, sessions and request IDs.
 	Name   string
 	Role   operation.Role
 	Prefix string // the caller may only use object names that start with this prefix
@@ -28,10 +28,10 @@ var Trusted = Principal{Role: operation.Admin}
 // Principal returns the call's caller.
 func (c *Call) Principal() Principal { return c.caller.Principal }
 
-// Authorize checks that the principal has an operation's role, and may use every name in an encoded
-// command or query. It returns that command or query with its lists narrowed to the principal's
-// prefix. Run does so for each call. A protocol that packs several commands into one call uses it
-// to refuse them one by one.
+// Authorize checks that the principal has the role that op requires, and may use every name in
+// encoded, which is a command or query. It returns encoded with any listing of names narrowed to
+// the principal's prefix. Call.Do runs this check for each call. A protocol that packs several
+// commands into one call uses Authorize to refuse them one by one.
 func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte, *Error) {
 	if e := p.CheckRole(op.RequiredRole()); e != nil || p.Prefix == "" || op.Names == nil {
 		return encoded, e
@@ -58,8 +58,9 @@ func (c *Call) authorize() (e *Error) {
 	return e
 }
 
-// AuthorizeName checks that the principal may use a name. Run checks all names of a call. A
-// protocol that learns a name before it has read the rest of a request may call it to refuse early.
+// AuthorizeName checks that the principal may use a name. Do checks all names of a call anyway, but
+// a protocol that learns a name before it has read the rest of a request may call AuthorizeName to
+// refuse early.
 func (c *Call) AuthorizeName(name string) *Error { return c.caller.Principal.CheckName(name) }
 
 // CheckName returns an error if a name is outside the principal's prefix.
@@ -71,8 +72,9 @@ func (p *Principal) CheckName(name string) *Error {
 	return nil
 }
 
-// AuthorizePrefix narrows a prefix of names to those that the principal may use, and fails if there
-// are none. A protocol calls it for a prefix that is not part of Call.Encoded, as in a watch.
+// AuthorizePrefix narrows prefix so that it matches only names that the principal may use, and
+// fails if there are no such names. A protocol calls it for a prefix that is not part of
+// Call.Encoded, as in a watch.
 func (c *Call) AuthorizePrefix(prefix string) (string, *Error) {
 	prefix = operation.Narrow(prefix, c.caller.Principal.Prefix)
 	return prefix, c.AuthorizeName(prefix)
@@ -80,7 +82,7 @@ func (c *Call) AuthorizePrefix(prefix string) (string, *Error) {
 
 // Precheck checks the caller's role and the cluster version. A protocol server calls it before it
 // reads the request's arguments, which neither check needs. For a route that does not go through
-// Run, such as the status or the event stream, this is the only permission check.
+// Do, such as the status or the event stream, this is the only permission check.
 func (c *Call) Precheck(ctx context.Context) *Error {
 	if e := c.checkRole(); e != nil {
 		return e
@@ -92,7 +94,8 @@ func (c *Call) checkRole() *Error {
 	return c.caller.Principal.CheckRole(c.Operation.RequiredRole())
 }
 
-// CheckRole returns an error unless the principal has at least a role, and its token is valid.
+// CheckRole returns an error unless the principal's role includes the role needs, and its token has
+// not been revoked. Every principal passes if needs is operation.Anyone.
 func (p *Principal) CheckRole(needs operation.Role) *Error {
 	switch {
 	case needs == operation.Anyone:

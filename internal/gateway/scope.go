@@ -15,7 +15,8 @@ import (
 
 // DoOnRequest executes LookUpRequest, FenceRequest or FreeRequest on an earlier write of the
 // caller, and returns that write's status. An admin may also name a write that was made without a
-// token. The ID of another scope's session or node-assigned request is forbidden.
+// token. The call fails with the code forbidden if id names a session, or a node-assigned request
+// ID, that belongs to another scope.
 func (c *Call) DoOnRequest(ctx context.Context, id api.RequestID) (api.Fate, *Error) {
 	e := c.authorize()
 	if e == nil {
@@ -67,8 +68,9 @@ func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
 	return p.Name, nil
 }
 
-// scopeForAdmin chooses between the admin's own request and the unscoped one with the same ID. It
-// prefers the admin's own.
+// scopeForAdmin returns the scope in which an admin's call acts on a request ID. The ID may refer
+// to the admin's own request, or to an unscoped request with the same ID. The admin's own is
+// preferred.
 func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (string, *Error) {
 	id := unscoped
 	id.Scope = c.caller.Principal.Name
@@ -82,7 +84,8 @@ func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (strin
 		other, e = c.fenceOther(ctx, unscoped)
 	}
 	if e == nil && other == api.FateForgotten && own == api.FateAbsent && c.Operation == FenceRequest {
-		// The answer is about the unscoped request, but the admin's own one may still arrive.
+		// The reply will describe the unscoped request, but the admin's own request may still arrive, so
+		// fence it too.
 		if own, e = c.fenceOther(ctx, id); e != nil || hasArrived(own) {
 			return id.Scope, e
 		}
@@ -145,7 +148,8 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 	if state, e := c.peek(ctx, id.RequestID()); e != nil || state != api.FateApplied {
 		return e
 	}
-	// Only the log can compare the commands. It answers with the stored reply, or with key_reused.
+	// Only the state machine can compare this command with the earlier one, so submit the write
+	// without a scope. The result is the stored reply, or key_reused if the commands differ.
 	switch r := c.submitUnscoped(ctx, api.Request{
 		Identity: id, Kind: c.Operation.RequestKind, Command: c.Encoded,
 	}); {
@@ -157,7 +161,8 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 	return nil
 }
 
-// submitUnscoped submits a write that prepares the call, within the call's deadline.
+// submitUnscoped submits r, an auxiliary write that precedes the call's own request, and returns
+// its result. It does not add the caller's scope to r. The call's deadline applies.
 func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
 	a := node.NewWrite(r, c.remainingMs())
 	defer a.Release()
@@ -165,7 +170,8 @@ func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
 	return a.Result
 }
 
-// statusIn returns the status in a reply that the state machine has just encoded.
+// statusIn decodes the request status in a reply that the state machine has just encoded. It panics
+// if the reply is malformed.
 func statusIn(reply []byte) api.Fate {
 	status, err := api.DecodeFate(reply)
 	if err != nil {

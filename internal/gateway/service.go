@@ -72,7 +72,8 @@ func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
 	return nil
 }
 
-// inputTooLarge returns the error for the input of a caller in this process, which has no body.
+// inputTooLarge returns the error for an oversized input from a caller in this process. Such a
+// caller sends no request body, so the message names subject instead.
 func (c *Call) inputTooLarge(subject string, size, limit uint64) *Error {
 	e := c.gateway.tooLarge("%s has %d bytes; the setting max_value_bytes allows %d.", subject, size,
 		limit)
@@ -82,7 +83,7 @@ func (c *Call) inputTooLarge(subject string, size, limit uint64) *Error {
 	return e
 }
 
-// reserveInput reserves memory for an input that has so many bytes as JSON.
+// reserveInput reserves memory for an input whose JSON encoding has size bytes.
 func (c *Call) reserveInput(ctx context.Context, size int) *Error {
 	if e := c.ClaimBody(ctx, int64(size), int64(size)); e != nil {
 		return e

@@ -13,16 +13,19 @@ import (
 )
 
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
-// a full disk. The node checks heap and disk. The gateway checks the quota, except for the writes
-// that the store judges in the log: by their effect, or by their kind before api.JudgedSince.
+// a full disk. The node checks heap and disk. The gateway checks the quota, except for writes with
+// operation.Description.Judged. Those writes enter the log, and the store decides whether to refuse
+// them: by their effect or, before cluster version api.JudgedSince, by their kind.
 //
-// Duplicates are detected in the log, so a write that is kept out of it needs a read for that. If
-// the read fails, the write gets the read's error: clients take no_space as final, and the write
-// may be the retry of an applied one.
+// Duplicates are normally detected when a write is applied from the log. For a write that is
+// refused before the log, the gateway reads the deduplication table instead. If that read fails,
+// the write gets the read's error rather than no_space, because clients take no_space as final, and
+// the write may be the retry of an applied write.
 
-// checkQuota returns the error for a call that is refusedAtQuota, or nil if it may go on after all.
+// checkQuota returns the error for a call for which refusedAtQuota is true. It returns nil if the
+// call may proceed after all, because it is a duplicate or the data is no longer at the quota.
 func (c *Call) checkQuota(ctx context.Context) *Error {
-	// The read also brings this node up to date: an acknowledged write may have made room.
+	// The read also brings this node up to date: an acknowledged write may have freed space.
 	a := c.lookUpDuplicate(ctx)
 	defer a.Release()
 	switch _, found := duplicateResult(a); {
@@ -40,8 +43,9 @@ func (c *Call) refusedAtQuota() bool {
 		op.Adds(c.Encoded)
 }
 
-// recoverDuplicate replaces the refusal of a write for lack of space by the stored reply, if the
-// write is the retry of an applied one.
+// recoverDuplicate handles a write that was refused with no_space before it reached the log. If the
+// write is the retry of an applied write, recoverDuplicate replaces the refusal with the stored
+// result. If the lookup fails, the write gets the lookup's error code.
 func (c *Call) recoverDuplicate(ctx context.Context, write *node.Attempt) {
 	if write.Result.Code != api.CodeNoSpace || refusedInLog(&write.Result) || !c.hasIdentity() {
 		return
@@ -58,8 +62,9 @@ func (c *Call) recoverDuplicate(ctx context.Context, write *node.Attempt) {
 
 func refusedInLog(r *api.Result) bool { return r.Index != 0 }
 
-// lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. It leaves half of
-// the time to the write. The caller must release the finished attempt.
+// lookUpDuplicate runs a linearizable api.DuplicateQuery for the call's write. The query may take
+// half of the call's remaining time, which leaves the other half for the write. The caller must
+// release the finished attempt.
 func (c *Call) lookUpDuplicate(ctx context.Context) *node.Attempt {
 	query := statemachine.EncodeDuplicateQuery(c.unguarded(), c.Operation.IgnoredBits)
 	options := api.ReadOptions{Kind: api.DuplicateQuery, MaxReply: api.SmallReply}
@@ -110,7 +115,7 @@ func noSpaceError(s api.Status) *Error {
 		return NewError(api.CodeNoSpace, "Too many voters are short of memory or disk space, and they "+
 			"may be unable to compact their logs: the program cannot write a snapshot of its state.").
 			Advise(fixEncoder)
-	case s.Settings.MaxDataBytes == 0: // a full heap refuses nothing
+	case s.Settings.MaxDataBytes == 0: // without a quota, a full heap causes no refusals
 		return diskError(disks)
 	}
 	return NewError(api.CodeNoSpace, disks+" Or the live heap takes most of their memory, which "+

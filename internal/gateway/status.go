@@ -61,16 +61,16 @@ func (c *Call) Status(ctx context.Context, applied uint64) (api.Status, *Error) 
 	return s, nil
 }
 
-// FullStatus is LocalStatus with the application's part and with every warning. It logs the
-// warnings that are new, so call it periodically.
+// FullStatus is like LocalStatus, but adds the application's status and all warnings. It also logs
+// new warnings, so call it periodically.
 func (g *Gateway) FullStatus() (api.Status, bool) {
 	s, ok := g.LocalStatus()
 	g.complete(&s)
 	return s, ok
 }
 
-// complete adds to a node's status the application's part, and the warnings of the other parts of
-// the process.
+// complete extends the node's status s with the application's status, and with the warnings from
+// the other components of the process.
 func (g *Gateway) complete(s *api.Status) {
 	app := g.Application()
 	if app.Status != nil {
@@ -100,11 +100,12 @@ func (g *Gateway) complete(s *api.Status) {
 }
 
 // warnOfRequestLimits warns if the cluster's settings allow requests that are too large for this
-// node, which must apply whatever the other nodes accept.
+// node's memory. The node cannot refuse them, because it must apply every request that another node
+// accepts.
 func warnOfRequestLimits(s *api.Status) {
 	share := QuotaShare{"a sixteenth", shares.Request}
 	setting, bytes := "max-script-bytes", s.Settings.MaxScriptBytes
-	if bytes <= api.DefaultScriptBytes { // no default is lower, whatever the memory
+	if bytes <= api.DefaultScriptBytes { // the default is never lower, even with little memory
 		setting, bytes = "max-value-bytes", s.Settings.MaxValueBytes
 	}
 	if share.Exceeded(bytes, s.MemoryBytes) {

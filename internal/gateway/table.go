@@ -101,8 +101,8 @@ func (e Explanation) Markdown() string {
 		"* **What to do.** " + e.Next + "\n"
 }
 
-// Brief returns the row as a section of docs/reference/errors.md, whose introduction has the usual
-// outcome and effects.
+// Brief returns the row as a section of docs/reference/errors.md. It omits the usual outcome and
+// effects, which the introduction of that page describes.
 func (e Explanation) Brief() string {
 	head := "Status " + e.FormatStatuses(" or ")
 	if len(e.Statuses) == 0 {

@@ -20,10 +20,12 @@ type credential struct {
 }
 
 // SetTokens replaces the tokens that the node accepts. If required is false, a caller without a
-// known token is Trusted, as all callers are before the first call. Calls must not overlap.
+// known token is Trusted, as every caller is until SetTokens is first called. SetTokens must not be
+// called concurrently with itself.
 //
-// A token is revoked if it is gone, or has another name, another prefix or a lower role. The
-// blocked calls and streams of a revoked token end, and its principal passes no further check.
+// A token is revoked if it is missing from tokens, or if its name or prefix has changed or its role
+// was lowered. The blocked calls and streams of a revoked token end, and its principal fails later
+// permission checks.
 func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 	former := g.tokens.Load().known
 	table := &tokenTable{known: make(map[auth.Hash]credential, len(tokens)), required: required}
@@ -49,11 +51,13 @@ func (g *Gateway) SetTokens(tokens auth.Tokens, required bool) {
 // RequiresTokens reports whether a caller without a known token is limited to public operations.
 func (g *Gateway) RequiresTokens() bool { return g.tokens.Load().required }
 
-// TokensVersion returns a number that changes whenever Authenticate may give another result.
+// TokensVersion returns a number that increases with each call of SetTokens. While it is unchanged,
+// Authenticate returns the same principal for the same token.
 func (g *Gateway) TokensVersion() uint64 { return g.tokens.Load().version }
 
-// Authenticate returns the principal for a token, which is "" if the caller has shown none. A
-// protocol may keep the principal for a whole connection, because every check notices a revocation.
+// Authenticate returns the principal for token. Pass "" if the caller has presented no token. A
+// protocol may keep the principal for a whole connection, because every permission check detects a
+// revocation.
 func (g *Gateway) Authenticate(token string) Principal {
 	table := g.tokens.Load()
 	if token != "" && len(table.known) > 0 {

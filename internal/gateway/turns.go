@@ -10,20 +10,24 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// A Redis write may keep every node's applier busy for seconds, and its length is not known in
-// advance. So it is first sent as a trial, which is enough for nearly all. If it needs more steps,
-// it is refused and changes nothing. It then waits for its turn: each node has one long request in
-// the log at a time, so other requests never wait behind more than a few.
+// A Redis write may keep every node's applier busy for seconds, and its running time is not known
+// in advance. So it is first sent as a trial: an attempt with low limits, which are enough for
+// nearly all writes. If it needs more steps, it is refused and changes nothing. It is then a long
+// request, and waits for the node's long-request turn, which one request holds at a time. Each node
+// thus has one long request in the log at a time, so other requests never wait behind more than a
+// few.
 
 const (
-	// maxScriptWait is how long a script waits for its turn, or for an entry with steps left,
-	// unless its timeout is longer.
+	// maxScriptWait is how long a script may wait for the long-request turn, or for a log entry with
+	// steps left. A script with a longer timeout may wait for that timeout.
 	maxScriptWait = 5 * time.Second
-	// A plain command keeps its deadline, and waits until it has only minTurnTime left.
+	// minTurnTime is the time that a command other than a script keeps for its execution. Its deadline
+	// is not extended, so it stops waiting for the turn minTurnTime before the deadline, or half of
+	// its timeout before it if that is less.
 	minTurnTime = time.Second
-	// A turn that took longer than shortTurn is followed by a pause of the same length, up to
-	// maxTurnPause or a quarter of the turn. That leaves time for other requests, and for slower nodes
-	// to catch up.
+	// A long-request turn that took longer than shortTurn is followed by a pause of the same length.
+	// The pause is capped at maxTurnPause or a quarter of the turn, whichever is longer. It leaves
+	// time for other requests, and for slower nodes to catch up.
 	shortTurn, maxTurnPause = 30 * time.Millisecond, 500 * time.Millisecond
 )
 
@@ -45,7 +49,7 @@ func (c *Call) foundEntryFull(r *api.Result) bool {
 	return r.Code == api.CodeOverload && refusedInLog(r) && (c.isRedisWrite() || c.IsScripted())
 }
 
-// turnWaitLeft returns how much longer the call may wait for its turn.
+// turnWaitLeft returns how much longer the call may wait for the long-request turn.
 func (c *Call) turnWaitLeft() time.Duration {
 	if !c.IsScripted() {
 		return time.Until(c.deadline) - min(minTurnTime, c.timeout/2)
@@ -53,7 +57,8 @@ func (c *Call) turnWaitLeft() time.Duration {
 	return max(maxScriptWait, c.timeout) - time.Since(c.arrivedAt)
 }
 
-// restartScript gives a script that has waited a new timeout, unless its client has given up.
+// restartScript restarts the timeout of a call that has waited, if the call is a script. For any
+// call, it returns a refusal code if the client has given up.
 func (c *Call) restartScript() (refusal api.Code) {
 	if c.protocol.ClientGaveUp != nil && c.protocol.ClientGaveUp(time.Since(c.arrivedAt)) {
 		return api.CodeLongScript
@@ -86,9 +91,10 @@ func (c *Call) awaitLongTurn(ctx context.Context) bool {
 	return false
 }
 
-// claimLongReply waits for memory only while other calls overdraw the byte budget, so the reply to
-// a long request may exceed it. Calls that wait for the turn do not count: they release nothing
-// until this one ends.
+// claimLongReply waits, before a long request that returns values, while other calls overdraw the
+// byte budget. It returns a refusal code if the wait fails. If the budget is not overdrawn, it
+// reserves nothing, so the reply to a long request may exceed the budget. The memory of calls that
+// wait for the long-request turn is not counted, because they release nothing until this call ends.
 func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
 	const checkEvery = 100 * time.Millisecond
 	g, ctx := c.gateway, c.cancellation(ctx)

@@ -55,8 +55,9 @@ func (c *Call) RequireVersion(ctx context.Context, version uint64, feature strin
 		feature, version, s.ClusterVersion)
 }
 
-// catchUpTo brings this node up to date with a linearizable read, unless it has the version. A node
-// that lags must not report that the cluster lacks it.
+// catchUpTo brings this node up to date with a linearizable read, unless the node has already seen
+// the given cluster version. Otherwise a lagging node could wrongly report that the cluster lacks
+// that version.
 func (c *Call) catchUpTo(ctx context.Context, version uint64) *Error {
 	if c.gateway.HasVersion(version) {
 		return nil
@@ -119,7 +120,7 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	}
 	code := api.CodeNeedsUpgrade
 	if version < api.JobsSince {
-		code = CodeNotFound // as released
+		code = CodeNotFound // the code that earlier releases return
 	}
 	return Errorf(code, "%s is not available until every member runs a release that "+
 		"supports it.", feature)

@@ -190,8 +190,9 @@ func (c *Call) probe(ctx context.Context) {
 	}
 }
 
-// isHeldBack reports whether a pause or a limit keeps a reserve from the values that its probe has
-// found. Each poll of a waiting worker would otherwise end with a write that takes nothing.
+// isHeldBack reports whether a reserve cannot take the values that its probe has found, because its
+// queue is paused or at a limit. Without this check, each poll of a waiting worker would end with a
+// write that takes nothing.
 func (c *Call) isHeldBack(ctx context.Context) bool {
 	if !c.Operation.Pausable {
 		return false

@@ -18,13 +18,13 @@ import (
 // Budget is a number of bytes that claims share. Its methods may be called from any goroutine.
 type Budget struct {
 	size  int64
-	moves atomic.Uint64 // counts the claims that were served as the oldest in the queue
+	moves atomic.Uint64 // counts the claims that were granted at the head of the queue
 
 	mu      sync.Mutex
 	used    int64
 	queue   []*waiter // ascending by ticket
 	parked  int64     // the part of used that waiting claims hold
-	large   int       // claims that hold a large part of size, and do not wait
+	large   int       // the number of large claims (see countLarge) that are not waiting
 	tickets uint64
 }
 
@@ -56,7 +56,9 @@ func (b *Budget) Claim() Claim { return Claim{budget: b} }
 type Claim struct {
 	budget *Budget
 	bytes  int64
-	ticket uint64 // its place in the queue, which it keeps when it waits again; 0: it never waited
+	// ticket is the claim's place in the queue, which it keeps if it waits again. It is 0 if the claim
+	// has not waited since it was created or released.
+	ticket uint64
 }
 
 // Wait grows the claim to total bytes, and waits until they are free. If ctx ends first, it returns
@@ -84,8 +86,8 @@ func (c *Claim) Wait(ctx context.Context, total int64) error {
 	return ctx.Err()
 }
 
-// WaitWhileMoving is like Wait, but also gives up once the oldest claim has not been served during
-// a whole interval.
+// WaitWhileMoving is like Wait, but also gives up if the queue stalls, that is, if no claim at the
+// head of the queue is granted for a whole interval.
 func (c *Claim) WaitWhileMoving(ctx context.Context, total int64, interval time.Duration) error {
 	for {
 		moves := c.budget.moves.Load()
@@ -126,16 +128,17 @@ func (c *Claim) Set(total int64) {
 	b.grant()
 }
 
-// Release gives back all that the claim holds, and its place in the queue.
+// Release returns all of the claim's bytes to the budget, and gives up its place in the queue.
 func (c *Claim) Release() {
 	c.Set(0)
 	c.ticket = 0
 }
 
-// Bytes returns what the claim holds.
+// Bytes returns the number of bytes that the claim holds.
 func (c *Claim) Bytes() int64 { return c.bytes }
 
-// countLarge returns 1 for the size of a large claim, and otherwise 0.
+// countLarge returns 1 if a claim of the given size is large, that is, above a sixteenth of the
+// budget. Otherwise it returns 0.
 func (b *Budget) countLarge(bytes int64) int {
 	if bytes > b.size/16 {
 		return 1
@@ -143,7 +146,7 @@ func (b *Budget) countLarge(bytes int64) int {
 	return 0
 }
 
-// resize changes a claim that does not wait.
+// resize sets the size of a claim that is not waiting to total bytes. The caller holds mu.
 func (b *Budget) resize(c *Claim, total int64) {
 	b.large += b.countLarge(total) - b.countLarge(c.bytes)
 	b.used, c.bytes = b.used+total-c.bytes, total
@@ -173,10 +176,12 @@ func (b *Budget) enqueue(w *waiter) {
 
 // grant serves the waiting claims that fit, oldest first.
 //
-// A large claim leaves a quarter of the budget free, and smaller claims may pass it, so that a few
-// huge replies do not block all other traffic. The oldest claim overdraws the budget in two cases.
-// If waiting claims hold all that is used, nothing would ever be released. And one large claim may
-// always run, or small claims could starve a claim that needs nearly the whole budget, or more.
+// A large claim must leave a quarter of the budget free, and smaller claims may overtake it, so
+// that a few huge replies do not block all other traffic. In two cases the oldest claim is granted
+// even though it does not fit. The first is when waiting claims hold all of the used bytes, because
+// nothing would ever be released. The second is when the claim is large and no other large claim is
+// active, because small claims could otherwise starve a claim that needs nearly the whole budget,
+// or more.
 func (b *Budget) grant() {
 	largeBlocked, allBlocked := false, false
 	b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {

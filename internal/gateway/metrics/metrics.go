@@ -29,8 +29,8 @@ type Metrics struct {
 	snapshots prometheus.Histogram
 
 	scraping sync.Mutex           // one scrape at a time, so that many at once cannot take every core
-	registry *prometheus.Registry // of the node
-	process  *prometheus.Registry // of Go's runtime and the process
+	registry *prometheus.Registry // the node's own metrics
+	process  *prometheus.Registry // the metrics of Go's runtime and the process
 	current  queueCollector
 }
 
@@ -62,7 +62,8 @@ func (m *Metrics) ObserveFsync(d time.Duration) { m.fsyncs.Observe(d.Seconds()) 
 // ObserveSnapshot records how long it took to save a snapshot.
 func (m *Metrics) ObserveSnapshot(d time.Duration) { m.snapshots.Observe(d.Seconds()) }
 
-// Text returns all metrics, with those of some queues, in the Prometheus text format.
+// Text returns all metrics in the Prometheus text format, including the per-queue metrics of the
+// given queues.
 func (m *Metrics) Text(queues ...Queue) []byte {
 	return m.gather(queues, m.registry, m.process)
 }
@@ -76,8 +77,8 @@ func (m *Metrics) gather(queues []Queue, registries ...*prometheus.Registry) []b
 	m.current.queues = queues
 	var text bytes.Buffer
 	for _, registry := range registries {
-		// If a collector fails, as that of the process does without file descriptors, Gather still
-		// returns the other metrics, and they are needed most then.
+		// Ignore the error. If a collector fails, as the process collector does when file descriptors run
+		// out, Gather still returns the other metrics, which are needed most at such a time.
 		families, _ := registry.Gather()
 		for _, family := range families {
 			_, _ = expfmt.MetricFamilyToText(&text, family) // writing to a buffer cannot fail

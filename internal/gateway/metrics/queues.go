@@ -14,10 +14,12 @@ type Queue struct {
 	Name     string
 	Database uint64
 	Group    string
-	IsGroup  bool // of the counts, it has Waiting and Reserved
+	// IsGroup is true if the Queue describes the consumer group Group of the stream Name. Of the item
+	// counts, only Waiting and Reserved then apply.
+	IsGroup bool
 
 	Waiting, Reserved, Delayed, Dead uint64
-	RedisOnly                        bool // of the counts, it has only Waiting
+	RedisOnly                        bool // of the item counts, only Waiting applies
 
 	OldestMs uint64
 	HasAge   bool
@@ -92,8 +94,9 @@ func formatLabel(name string) string {
 	return name
 }
 
-// needsQuotes reports whether a name cannot be a label as it is: it is empty, is not UTF-8, has a
-// control character that the text format does not escape, or looks like the label of such a name.
+// needsQuotes reports whether name must be quoted to serve as a label value. That is the case if it
+// is empty, is not UTF-8, or has a control character other than newline and tab. It is also the
+// case if name looks like the quoted form of such a name.
 func needsQuotes(name string) bool {
 	isUnsafe := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
 	if name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, isUnsafe) {

@@ -20,19 +20,21 @@ const (
 
 type requestLabels struct{ operation, outcome, code string }
 
-// requestSeries counts the requests with the same labels. Every request updates one, so it is two
-// atomic additions, and Collect derives both metrics from them.
+// requestSeries counts the requests that have the same labels. Every request updates a series, so
+// an update is kept to two atomic additions. Collect derives both requests_total and
+// request_duration_seconds from these counters.
 type requestSeries struct {
 	labels    requestLabels
 	sumMicros atomic.Uint64
-	counts    [len(latencyBuckets) + 1]atomic.Uint64 // by the first bound that is not exceeded
+	counts    [len(latencyBuckets) + 1]atomic.Uint64 // per latency bucket; not cumulative
 }
 
 // requests is the collector of the metrics that every request updates.
 type requests struct {
 	adding sync.Mutex
 	series atomic.Pointer[map[requestLabels]*requestSeries] // copied on write, so reads take no lock
-	// latest saves the lookup for a run of similar requests.
+	// latest is the most recently used series. It saves the map lookup for consecutive requests with
+	// the same labels.
 	latest atomic.Pointer[requestSeries]
 }
 
@@ -51,8 +53,8 @@ func newRequests() *requests {
 	return r
 }
 
-// ObserveRequest records count answered requests that have each taken d. outcome and code are those
-// of a request event.
+// ObserveRequest records count answered requests, each of which took the duration d. outcome and
+// code have the same values as in a request event (events.Request).
 func (m *Metrics) ObserveRequest(operation, outcome, code string, d time.Duration, count int) {
 	labels := requestLabels{operation, outcome, code}
 	s := m.requests.latest.Load()

@@ -24,7 +24,7 @@ type Sample struct {
 	Undelivered                           map[string]uint64            // popped items, by outcome
 	LimitRefusals                         map[string]uint64            // Redis commands, by limit
 
-	WaitingReturns uint64 // undelivered items that are not back yet
+	WaitingReturns uint64 // undelivered items that the node has yet to put back
 
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
