@@ -86,7 +86,7 @@
 //     (budget.go: ClaimBody) and its reply (budget.go: raiseReplyLimit).
 //   - Choosing the retry advice for an unknown outcome (outcome.go: UnknownOutcome).
 //   - Detecting a long request (internal/store/redis/trial.go: LimitTrial), and making it wait for
-//     its turn (turns.go: awaitLongTurn).
+//     its turn (longrequestturn.go: awaitLongTurn).
 //   - Refusing a write at the quota before it enters the log (space.go: checkQuota).
 //   - Freezing the state for an export (export.go: FreezeExport), or building it from a backup
 //     (internal/command/recoverycmd/replay.go: ViewSource).

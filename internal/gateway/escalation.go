@@ -15,7 +15,7 @@ import (
 //
 //	the attempt was refused because        before the next attempt, the call
 //	its reply is too large                 reserves more memory (budget.go)
-//	it needs more steps than a trial has   waits for its turn among long requests (turns.go)
+//	it needs more steps than a trial has   waits for the long-request turn (longrequestturn.go)
 //	its log entry had no steps left        does nothing, because the next entry has new steps
 //
 // Escalation is not a retry after a failure. If there is no leader, for example, the gateway
@@ -56,7 +56,7 @@ func (c *Call) runAsLongRequest(ctx context.Context, a *node.Attempt) {
 		a.Refuse(api.CodeLongScript)
 		return
 	}
-	defer c.gateway.turns.end(time.Now())
+	defer c.gateway.turn.end(time.Now())
 	a.Request.EndTrial()
 	memoryRefusal := c.claimLongReply(ctx)
 	clientRefusal := c.restartScript()

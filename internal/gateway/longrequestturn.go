@@ -31,8 +31,8 @@ const (
 	shortTurn, maxTurnPause = 30 * time.Millisecond, 500 * time.Millisecond
 )
 
-// turns lets the long requests of a node run one at a time.
-type turns struct {
+// longRequestTurn lets the long requests of a node run one at a time.
+type longRequestTurn struct {
 	running      chan struct{} // a semaphore, held by the request that has the turn
 	waitingBytes atomic.Int64  // the memory reserved by the requests that wait for their turn
 }
@@ -70,9 +70,9 @@ func (c *Call) restartScript() (refusal api.Code) {
 }
 
 // awaitLongTurn waits until no other long request of this node is running. If it returns true, the
-// caller has the turn, and must call turns.end.
+// caller has the turn, and must call longRequestTurn.end.
 func (c *Call) awaitLongTurn(ctx context.Context) bool {
-	t := &c.gateway.turns
+	t := &c.gateway.turn
 	c.holdReply(0)
 	select {
 	case t.running <- struct{}{}: // take a free turn even if the call has no time left to wait
@@ -99,7 +99,7 @@ func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
 	const checkEvery = 100 * time.Millisecond
 	g, ctx := c.gateway, c.cancellation(ctx)
 	for c.Operation.ReturnsValues {
-		if used, _ := g.budget.Usage(); used-g.turns.waitingBytes.Load()-c.bodyClaim <= g.budget.Size() {
+		if used, _ := g.budget.Usage(); used-g.turn.waitingBytes.Load()-c.bodyClaim <= g.budget.Size() {
 			break
 		} else if c.turnWaitLeft() < 0 || ctx.Err() != nil || g.IsDraining() {
 			return api.CodeOverload
@@ -114,7 +114,7 @@ func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
 	return ""
 }
 
-func (t *turns) end(began time.Time) {
+func (t *longRequestTurn) end(began time.Time) {
 	if took := time.Since(began); took > shortTurn {
 		time.AfterFunc(min(took, max(maxTurnPause, took/4)), func() { <-t.running })
 	} else {
