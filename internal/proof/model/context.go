@@ -12,7 +12,7 @@ type Context struct {
 // NewContext returns the context of a command that has not begun.
 func NewContext(inputs *statemachine.Context) *Context { return &Context{Context: *inputs} }
 
-// newID uses one more op as a unique ID.
+// newID consumes one more op, and returns its number as a unique ID.
 func (c *Context) newID() uint64 {
 	c.extraOps++
 	return c.Op + c.extraOps

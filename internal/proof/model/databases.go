@@ -9,7 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// In returns a database of the same cluster. NewStore has returned database 0.
+// In returns the Redis database with that number in the same cluster, and creates it on first use.
+// The store that NewStore returned is database 0.
 func (s *Store) In(database int) *Store {
 	if s.databases == nil {
 		s.databases = &[operation.Databases]*Store{s}
@@ -40,7 +41,7 @@ func (s *Store) Databases() iter.Seq2[int, *Store] {
 	}
 }
 
-// checkpoint returns a function that takes all databases back to their present state.
+// checkpoint returns a function that restores all databases to the state that they have now.
 func (s *Store) checkpoint() (restore func()) {
 	var all []func()
 	for _, d := range s.Databases() {
@@ -62,7 +63,7 @@ func (r redisRules) flushAll() execution.Reply {
 	return execution.Reply{}
 }
 
-// database draws a database, mostly 0.
+// database draws the number of a database, which is usually 0.
 func (d *RedisDrawer) database() int {
 	if d.Version < api.DatabasesSince {
 		return 0

@@ -10,12 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Delayed is an item that enters its stack once a clock is past a time.
+// Delayed is an item that enters its stack once its Clock is past the time At.
 type Delayed struct {
 	Item
 	keyspace.Schedule
-	Clock   keyspace.Clock
-	Returns bool // it was reserved; otherwise it is pushed at its End
+	Clock keyspace.Clock
+	// Returns is true if the item was reserved, and so returns from a lease when it is due. Otherwise
+	// it is pushed at its End.
+	Returns bool
 }
 
 // calendarOf returns the Unix time of log time 0.
@@ -38,7 +40,7 @@ func (s *Stack) byTime(calendar uint64) []Delayed {
 	})
 }
 
-// pushLater is push for a command that may have a delay.
+// pushLater is like push, but delays the items if the command has a delay or a time in the future.
 func (s *Stack) pushLater(c native.Push, ctx *Context) (*Stack, execution.Reply) {
 	now, r := s.push(c, ctx)
 	if r.Code != execution.OK || c.DelayMs == 0 && c.At <= ctx.Now {
@@ -102,7 +104,7 @@ func (s *Stack) listDelayed(ctx *Context, q native.ListDelayed) execution.Reply 
 	return execution.Reply{Page: p}
 }
 
-// Deliver returns the stack after its delayed item with an ID has fallen due.
+// Deliver returns a copy of the stack in which the delayed item with that ID has become due.
 func (s *Stack) Deliver(ctx *Context, name string, id uint64) *Stack {
 	now := s.clone()
 	d, _ := now.takeDelayed(id)
@@ -114,8 +116,8 @@ func (s *Stack) Deliver(ctx *Context, name string, id uint64) *Stack {
 	return now
 }
 
-// deliver moves all items that are due into their stacks, under one op. No history that it is
-// compared with has more than keyspace.MaxDelivered of them in one entry.
+// deliver moves all items that are due into their stacks, under one op. It ignores the limit
+// keyspace.MaxDelivered, because no test that uses the model has more items due in one entry.
 func (s *Store) deliver(ctx *Context) {
 	if s.calendar = calendarOf(ctx); s.Due() == 0 || s.Due() > ctx.LogTime {
 		return

@@ -16,9 +16,11 @@ type Dict struct {
 	Head     string
 	Expires  uint64
 	Revision uint64 // the op of its last change
-	Tree     bool   // it has been too large to be packed
+	// Tree is true if the Dict has grown too large for the packed form, so that the store keeps it as
+	// a tree.
+	Tree bool
 
-	Groups map[string]Group // of a stream; they do not count in Bytes
+	Groups map[string]Group // a stream's consumer groups; not counted in Bytes
 }
 
 // Member is a member of a Dict.
@@ -71,7 +73,8 @@ func (d *Dict) deleteRange(rank, count int) {
 	d.Tree = d.Tree && len(d.Members) > 0
 }
 
-// sizes returns the bytes of the members in the row, and those in the tree.
+// sizes returns the bytes that the store needs for the members: in the object's own row, and in its
+// tree. A packed Dict has no tree.
 func (d *Dict) sizes() (inRow, inTree int) {
 	for _, m := range d.Members {
 		inRow += len(codec.AppendString(codec.AppendString(nil, m.Name), m.Value))
@@ -85,7 +88,8 @@ func (d *Dict) sizes() (inRow, inTree int) {
 	return inRow, 0
 }
 
-// Bytes returns what it counts towards the quota, without its name and the row of its deadline.
+// Bytes returns the bytes that the Dict counts towards the quota, without its name and the row of
+// its deadline.
 func (d *Dict) Bytes() int {
 	inRow, inTree := d.sizes()
 	head := codec.AppendString(nil, d.Head)
@@ -95,7 +99,8 @@ func (d *Dict) Bytes() int {
 	return 16 + len(head) + inRow + inTree
 }
 
-// dict returns a copy of an object, or an empty one. ok is false if the name has another type.
+// dict returns a copy of the Dict with that name, or an empty Dict if the name is unused. ok is
+// false if the name has another type.
 func (r redisRules) dict(of keyspace.Type, name string) (_ *Dict, ok bool) {
 	if d, is := r.get(name).(*Dict); is && d.Type == of {
 		d = new(*d)
@@ -105,13 +110,14 @@ func (r redisRules) dict(of keyspace.Type, name string) (_ *Dict, ok bool) {
 	return &Dict{Type: of}, r.get(name) == nil
 }
 
-// dictToChange is like dict, for a write that may create the object.
+// dictToChange is like dict, for a write that may create the object. ok is also false if the name
+// is a stack that has only reserved or delayed items.
 func (r redisRules) dictToChange(of keyspace.Type, name string) (_ *Dict, ok bool) {
 	d, ok := r.dict(of, name)
 	return d, ok && !r.hasHidden(name)
 }
 
-// save gives a name an object, or deletes the name if that is empty and no stream.
+// save stores d under the name. If d is empty and is not a stream, it deletes the name instead.
 func (r redisRules) save(name string, d *Dict) {
 	if d.Revision = r.ctx.Op; len(d.Members) > 0 || d.Type == keyspace.Stream {
 		r.put(name, d)

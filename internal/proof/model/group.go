@@ -33,8 +33,9 @@ func (d *Dict) undelivered(g Group) []Member {
 	return slices.DeleteFunc(slices.Clone(d.Members), delivered)
 }
 
-// Undelivered returns the number of new entries that a group had after an entry of the log. If the
-// group did not exist, no read waits, so the result is the largest number.
+// Undelivered returns the number of stream entries that a consumer group had not yet received after
+// the log entry at index. If the group did not exist, it returns math.MaxUint64, because a read of
+// a missing group does not block.
 func (s *Store) Undelivered(index uint64, stream, group string) uint64 {
 	if d, is := s.things.At(index, stream).(*Dict); is {
 		if g, found := d.Groups[group]; found {
@@ -44,7 +45,8 @@ func (s *Store) Undelivered(index uint64, stream, group string) uint64 {
 	return math.MaxUint64
 }
 
-// StreamIDs returns the IDs of a stream's entries, and of the pending entries of one of its groups.
+// StreamIDs returns the IDs of a stream's entries, and of the pending entries of one of its
+// consumer groups.
 func (s *Store) StreamIDs(index uint64, stream, group string) (ids []string) {
 	if d, is := s.things.At(index, stream).(*Dict); is {
 		ids = d.Groups[group].pendingIDs()
@@ -55,7 +57,7 @@ func (s *Store) StreamIDs(index uint64, stream, group string) (ids []string) {
 	return ids
 }
 
-// groupRows returns the rows of a stream in the list of queues.
+// groupRows returns a stream's rows in the list of queues, one for each consumer group.
 func (d *Dict) groupRows(ctx *Context, database int, name string) []execution.Row {
 	var rows []execution.Row
 	for _, group := range slices.Sorted(maps.Keys(d.Groups)) {

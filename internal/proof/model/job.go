@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// jobID returns the ID of the item's job, which is that of its first lease or delay.
+// jobID returns the ID of the item's job. A job that has no ID yet takes leaseOrDelay, the ID of
+// its first lease or delay. Before api.QueuesSince the result is 0.
 func (i Item) jobID(ctx *Context, leaseOrDelay uint64) uint64 {
 	if ctx.Version < api.QueuesSince {
 		return 0
@@ -19,20 +20,23 @@ func (i Item) jobID(ctx *Context, leaseOrDelay uint64) uint64 {
 	return cmp.Or(i.Job.ID, leaseOrDelay)
 }
 
-// arriving returns the item as it begins to wait, after a lease or a delay unless that ID is 0.
+// arriving returns the item with its job ID and waiting time set, as it begins to wait.
+// leaseOrDelay is the ID of the lease or delay that has just ended, or 0 if there was none.
 func (i Item) arriving(ctx *Context, leaseOrDelay uint64) Item {
 	i.Job.ID, i.Since = i.jobID(ctx, leaseOrDelay), ctx.LogTime
 	i.Detailed = i.Job.ID > 0
 	return i
 }
 
-// add puts an item onto an end of the stack of that name. Dead jobs lie in slots.
+// add puts an item onto an end of s, whose name is given. In a stack of dead letters, an item with
+// a job ID goes into a return slot.
 func (s *Stack) add(name string, item Item, end keyspace.End) {
 	s.place(item, end, item.Job.ID > 0 && strings.HasSuffix(name, ".dead"))
 }
 
-// Unpop returns the stack of that name after the items of an undelivered Redis pop have returned to
-// its top, with their jobs and deliveries. The last item becomes the top. s may be nil.
+// Unpop undoes a Redis pop whose reply was not delivered. It returns a copy of s, whose name is
+// given, with the items back on top. They keep their jobs and delivery counts, and the last item
+// becomes the top. s may be nil.
 func (s *Stack) Unpop(ctx *Context, name string, items []Item) *Stack {
 	now := s.clone()
 	now.Transient = now.Transient || s == nil
@@ -48,7 +52,8 @@ func (s *Stack) Unpop(ctx *Context, name string, items []Item) *Stack {
 	return now
 }
 
-// place puts an item beyond all others at an end.
+// place puts an item at an end of the stack, beyond all other items. If inSlot is true, the item
+// goes into a return slot.
 func (s *Stack) place(item Item, end keyspace.End, inSlot bool) {
 	item.InSlot = inSlot
 	if inSlot {
@@ -69,7 +74,8 @@ func outward(end keyspace.End) int64 {
 	return -1
 }
 
-// findQueue returns the code of an operation that needs a stack or its dead letters.
+// findQueue returns OK if the stack exists, or if the name is unused and its stack of dead letters
+// exists. Otherwise it returns the error code for an operation on that queue.
 func (s *Store) findQueue(index uint64, name string) execution.Code {
 	switch {
 	case s.Stack(index, name) != nil:
@@ -95,7 +101,8 @@ func (s *Store) takeDead(ctx *Context, name string, job uint64) (Item, bool) {
 }
 
 // delayOf returns the ID of a job's delay, or 0. The reserves of one transaction share an ID, so
-// after a move there may be two: the lowest counts, and a job's first delay last.
+// after a move two delayed items may have the same job ID. Then the lowest delay ID wins. A job's
+// first delay, in which Job.ID is still 0, is chosen only if no other delay matches.
 func (s *Stack) delayOf(job uint64) uint64 {
 	var first, later uint64
 	for _, d := range s.Delayed {
@@ -108,7 +115,7 @@ func (s *Stack) delayOf(job uint64) uint64 {
 	return cmp.Or(later, first)
 }
 
-// requeued returns a dead letter as it begins to wait again.
+// requeued returns a dead letter as a waiting item again, without its delivery count and its error.
 func (i Item) requeued(ctx *Context) Item {
 	job := keyspace.Job{Unique: i.Job.Unique, Keeps: i.Job.Keeps, Group: i.Job.Group}
 	return Item{Value: i.Value, Job: job}.arriving(ctx, i.Job.ID)
@@ -143,7 +150,7 @@ func (s *Store) cancelJob(ctx *Context, name string, job uint64) execution.Reply
 	return r
 }
 
-// listDead has no bound on the bytes of its reply.
+// listDead returns a page of dead letters. Unlike the store, it does not limit the reply's bytes.
 func (s *Store) listDead(ctx *Context, q native.ListDead) execution.Reply {
 	last, ok := q.Cursor()
 	dead := s.Stack(ctx.Index, q.Stack+".dead")

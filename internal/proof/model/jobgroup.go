@@ -11,32 +11,35 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// The model has no counts or indexes of the groups of jobs. A stack has one slice of parked jobs,
-// and each question about a group scans all jobs. Every job of a group is parked first, and enters
-// the stack only through passTurn.
+// The model has no counts or indexes of job groups. A stack has one slice of parked jobs, and each
+// lookup of a group scans all jobs. Every job of a group is parked first, and enters the stack only
+// through passTurn.
 
-// GroupDelivery is a reserve of a job that has a group. No reply depends on these records. They are
-// the history by which the simulator checks that the model keeps each group's order and bound.
+// GroupDelivery records a reserve of a job that belongs to a job group. No reply depends on these
+// records. The simulator uses them to check that the model keeps each group's order and concurrency
+// limit.
 type GroupDelivery struct {
 	Index  uint64
 	Job    Item
-	Before *Stack // it has the previous delivery
+	Before *Stack // the stack before the reserve; its LastDelivery is the previous record
 }
 
-// GroupCancel is a cancel that has left some of a group's parked jobs. Like GroupDelivery, it is
-// only history. It is not recorded before cluster version 15, where a cancel leaves gaps.
+// GroupCancel records a cancel that has left some of a job group's parked jobs. As with
+// GroupDelivery, no reply depends on it. It is not recorded before cluster version 15, because a
+// cancel of those versions leaves gaps in the group's order.
 type GroupCancel struct {
 	Before, After []Item // the group's parked jobs
 	Previous      *GroupCancel
 }
 
-// GroupJobs holds the jobs of one group by their states.
+// GroupJobs holds the jobs of one job group, divided by state.
 type GroupJobs struct {
 	InStack, Parked, Reserved []Item
 	Retries, DelayedPushes    []Delayed
 }
 
-// JobsOf returns the jobs of a group. The parked jobs are in the order of their turns.
+// JobsOf returns the jobs of a job group. The parked jobs are in the order in which they will enter
+// the stack.
 func (s *Stack) JobsOf(group string) (g GroupJobs) {
 	isOther := func(i Item) bool { return i.Job.Group.Name != group }
 	g.InStack = slices.DeleteFunc(slices.Clone(s.Items), isOther)
@@ -59,7 +62,7 @@ func (s *Stack) JobsOf(group string) (g GroupJobs) {
 	return g
 }
 
-// GroupNames returns the sorted names of the groups that have a job. s may be nil.
+// GroupNames returns the sorted names of the job groups that have a job. s may be nil.
 func (s *Stack) GroupNames() (names []string) {
 	if s == nil {
 		return nil
@@ -77,12 +80,14 @@ func (s *Stack) GroupNames() (names []string) {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
 }
 
-// takesTurns reports whether an item obeys a group in the stack of that name.
+// takesTurns reports whether an item must wait for its group turn in the stack of that name. Dead
+// letters do not wait, even if they belong to a job group.
 func takesTurns(stack string, item Item) bool {
 	return item.Job.Group.Name != "" && !strings.HasSuffix(stack, ".dead")
 }
 
-// enqueue adds an item that arrives at an end, or behind the other jobs of its group.
+// enqueue adds an arriving item at an end of the stack. A job that takes group turns is instead
+// parked behind the other jobs of its group, and enters the stack if the group allows it.
 func (s *Stack) enqueue(name string, item Item, end keyspace.End) {
 	if !takesTurns(name, item) {
 		s.add(name, item, end)
@@ -94,8 +99,8 @@ func (s *Stack) enqueue(name string, item Item, end keyspace.End) {
 	s.passTurn(name, item)
 }
 
-// rejoin parks a job that was reserved in front of the jobs that never were. Among the jobs that
-// have returned, the lowest ID is first.
+// rejoin parks a job that returns from a lease. It goes in front of the jobs that were never
+// reserved. The jobs that have returned are ordered by ID, lowest first.
 func (s *Stack) rejoin(name string, item Item) {
 	at := slices.IndexFunc(s.Parked, func(other Item) bool {
 		return !other.WasReserved || other.Job.ID > item.Job.ID
@@ -109,7 +114,8 @@ func (s *Stack) rejoin(name string, item Item) {
 	s.passTurn(name, item)
 }
 
-// passTurn lets the first parked job of each item's group enter the stack, if it may.
+// passTurn moves the first parked job of each item's job group into the stack, if mayEnter allows
+// it.
 func (s *Stack) passTurn(name string, items ...Item) {
 	for _, item := range items {
 		at := slices.IndexFunc(s.Parked, func(other Item) bool {
@@ -139,7 +145,7 @@ func acceptsGroup(ctx *Context, name string) bool {
 	return ctx.Version >= api.JobGroupsSince && acceptsUnique(ctx, name)
 }
 
-// pushInGroup executes a push that has a group or a group's concurrency.
+// pushInGroup executes a push that sets a job group's name or concurrency.
 func (s *Stack) pushInGroup(c native.Push, ctx *Context) (*Stack, execution.Reply) {
 	if !acceptsGroup(ctx, c.Group.Name) || c.Group.Concurrency > 1_000_000 || c.End != keyspace.Top {
 		return s, refuse(execution.BadRequest)
@@ -151,7 +157,8 @@ func (s *Stack) pushInGroup(c native.Push, ctx *Context) (*Stack, execution.Repl
 	return now, r
 }
 
-// cancelGroup has no bound on the bytes that it deletes.
+// cancelGroup deletes a job group's parked and delayed jobs, up to 1,000 of them. Unlike the store,
+// it does not limit the bytes that it deletes.
 func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
 	switch {
 	case !acceptsGroup(ctx, c.Group), c.ID > 0, c.Job > 0, c.Unique != "", c.Free:
@@ -161,7 +168,8 @@ func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Re
 	}
 	now, g := s.clone(), s.JobsOf(c.Group)
 	var removed uint64
-	// take returns how many of so many jobs the request may still delete, and counts them.
+	// take returns how many of the given number of jobs the request may still delete, and adds them to
+	// removed.
 	take := func(jobs int) int {
 		const maxJobs = 1000
 		jobs = min(jobs, maxJobs-int(removed))
@@ -200,7 +208,7 @@ func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Re
 	return now, execution.Reply{Moved: removed, Delayed: removed, Left: uint64(left)}
 }
 
-// recordCancel adds a cancel to the history, if it has left parked jobs.
+// recordCancel records a GroupCancel, if the cancel has left parked jobs.
 func (s *Stack) recordCancel(before, after []Item) {
 	if len(after) > 0 {
 		s.LastCancel = &GroupCancel{Before: before, After: after, Previous: s.LastCancel}

@@ -9,25 +9,25 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// The model counts no tokens, and never refills a bucket. It stores the time at which the bucket
-// is full again, and each delivery moves that time back by the interval between two tokens. So the
-// bucket is a function of the log time.
+// A rate limit is a token bucket, but the model counts no tokens, and never refills a bucket. It
+// stores the time at which the bucket is full again, and each delivery postpones that time by the
+// interval between two tokens. So the bucket's content is a function of the log time.
 //
 // With a rate of R in P ms, the bucket holds R/10+1 tokens, and R-R/10 come back in each period.
 // The model divides a millisecond into R-R/10 ticks, so a token comes back every P ticks, and no
 // time is rounded. The ticks fit into 64 bits for 500 years of log time.
 
-// LimitEvent is a delivery of a limited stack, or a change of its limit. No reply depends on these
-// events. They are the history by which the simulator checks that the model keeps the limits.
+// LimitEvent records a delivery from a limited stack, or a change of its limit. No reply depends on
+// these events. The simulator uses them to check that the model keeps the limits.
 type LimitEvent struct {
 	Index, LogTime uint64
 	IsDelivery     bool
 	Limit          keyspace.Limit // after the event
-	OpenLeases     uint64         // likewise
+	OpenLeases     uint64         // after the event
 	Previous       *LimitEvent
 }
 
-// recordEvent adds an event to the history of a stack that may be changed.
+// recordEvent records a LimitEvent. It changes s, which must be a clone.
 func (s *Stack) recordEvent(ctx *Context, isDelivery bool) {
 	s.LastEvent = &LimitEvent{
 		Index: ctx.Index, LogTime: ctx.LogTime, IsDelivery: isDelivery,
@@ -35,7 +35,7 @@ func (s *Stack) recordEvent(ctx *Context, isDelivery bool) {
 	}
 }
 
-// setLimit returns the stack with another limit. s may be nil.
+// setLimit returns a copy of the stack with the command's limit, and the reply. s may be nil.
 func (s *Stack) setLimit(c native.SetLimit, ctx *Context) (*Stack, execution.Reply) {
 	l := c.Limit
 	switch {
@@ -63,15 +63,15 @@ func (s *Stack) isLimited() bool { return s.Limit != keyspace.Limit{} }
 
 func (s *Stack) ticksPerMs() uint64 { return s.Limit.Rate - s.Limit.Rate/10 }
 
-// tokensAt returns the exact content of the bucket at a log time. The stack needs a rate.
+// tokensAt returns the exact content of the bucket at a log time. The stack must have a rate limit.
 func (s *Stack) tokensAt(logTime uint64) *big.Rat {
 	lackingTicks := s.FullAtTick - min(s.FullAtTick, logTime*s.ticksPerMs())
 	lacking := big.NewRat(int64(lackingTicks), int64(s.Limit.PerMs))
 	return lacking.Sub(big.NewRat(int64(s.Limit.Rate/10+1), 1), lacking)
 }
 
-// fill sets the content of the bucket of a stack that may be changed. It drops the tokens that do
-// not fit, and rounds the time until the bucket is full up to a whole tick.
+// fill sets the content of the bucket. It drops the tokens that do not fit, and rounds the time
+// until the bucket is full up to a whole tick. It changes s, which must be a clone.
 func (s *Stack) fill(tokens *big.Rat, logTime uint64) {
 	ticks := new(big.Int).Mul(tokens.Num(), big.NewInt(int64(s.Limit.PerMs)))
 	heldTicks := ticks.Div(ticks, tokens.Denom()).Uint64()
@@ -79,7 +79,7 @@ func (s *Stack) fill(tokens *big.Rat, logTime uint64) {
 	s.FullAtTick = logTime*s.ticksPerMs() + fullTicks - min(fullTicks, heldTicks)
 }
 
-// countDelivery takes a token for the newest lease of a stack that may be changed.
+// countDelivery takes a token for the newest lease. It changes s, which must be a clone.
 func (s *Stack) countDelivery(ctx *Context) {
 	if s.isLimited() {
 		s.FullAtTick = max(s.FullAtTick, ctx.LogTime*s.ticksPerMs()) + s.Limit.PerMs
@@ -93,14 +93,14 @@ func (s *Stack) ThrottledUntil(logTime uint64) uint64 {
 	if s.Size() == 0 || s.Limit.Rate == 0 {
 		return 0
 	}
-	ticksToFill := s.Limit.Rate / 10 * s.Limit.PerMs // of a bucket that has one token
+	ticksToFill := s.Limit.Rate / 10 * s.Limit.PerMs // the time from one token to a full bucket
 	if s.FullAtTick <= logTime*s.ticksPerMs()+ticksToFill {
 		return 0
 	}
 	return (s.FullAtTick-ticksToFill-1)/s.ticksPerMs() + 1
 }
 
-// Reservable returns how many items reserves can take at a log time. Under a rate it returns at
+// Reservable returns how many items can be reserved at a log time. With a rate limit it returns at
 // most 1, because only the next token is certain. s may be nil.
 func (s *Stack) Reservable(logTime uint64) uint64 {
 	if s == nil || s.Paused || s.ThrottledUntil(logTime) > 0 {
@@ -116,9 +116,11 @@ func (s *Stack) Reservable(logTime uint64) uint64 {
 	return count
 }
 
-// observeLogTime records the log time of a write or an expiry, for the methods without a context.
+// observeLogTime records the log time of a write or an expiry. Methods that have no Context read it
+// with logTimeAt.
 func (s *Store) observeLogTime(ctx *Context) { s.logTimes.Set(ctx.Index, struct{}{}, ctx.LogTime) }
 
-// logTimeAt returns the log time of the last write or expiry up to an entry. A later entry cannot
-// have brought a token to a throttled stack, because Due would have caused an expiry.
+// logTimeAt returns the log time of the last write or expiry up to the entry at index. That time is
+// recent enough for rate limits: if a throttled stack had gained a token by a later entry, Due
+// would have caused an expiry in that entry.
 func (s *Store) logTimeAt(index uint64) uint64 { return s.logTimes.At(index, struct{}{}) }

@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// page returns a reply with the first rows. It has no bound on their bytes.
+// page returns a reply with as many of the first rows as q's limit allows. Unlike the store, it
+// does not limit their bytes.
 func page(ctx *Context, rows []execution.Row, q native.ListStacks) execution.Reply {
 	r := execution.Reply{Page: &execution.Page{LogTime: ctx.LogTime, Rows: first(rows, limit(q))}}
 	if len(rows) > len(r.Page.Rows) {
@@ -28,7 +29,8 @@ func (s *Store) listDecisions(ctx *Context, q native.ListStacks) execution.Reply
 	return page(ctx, rows, q)
 }
 
-// browse is right only for values in ASCII, and up to native.MaxCounted names.
+// browse executes a Browse. It agrees with the store only if the values are ASCII and there are at
+// most native.MaxCounted names.
 func (s *Store) browse(ctx *Context, q native.Browse) execution.Reply {
 	var rows []execution.Row
 	counts := map[keyspace.Type]uint64{}
@@ -85,7 +87,8 @@ func (s *Stack) listLeases(ctx *Context, q native.ListLeases) execution.Reply {
 	return page(ctx, rows, native.ListStacks{Limit: q.Limit})
 }
 
-// requeue has no bound on the bytes that it moves.
+// requeue moves dead letters back into their stack. Unlike the store, it does not limit the bytes
+// that it moves.
 func (s *Store) requeue(ctx *Context, c native.Requeue) execution.Reply {
 	was, dead := s.Stack(ctx.Index, c.Stack), s.Stack(ctx.Index, c.Stack+".dead").clone()
 	switch {

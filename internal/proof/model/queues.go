@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Raised lets the items of earlier cluster versions wait from the upgrade.
+// Raised is called when the cluster version has been raised. If the upgrade reaches
+// api.QueuesSince, it sets the waiting time of all items in stacks to begin at the upgrade.
 func (s *Store) Raised(ctx *statemachine.Context, from uint64) {
 	if from >= api.QueuesSince || ctx.Version < api.QueuesSince {
 		return
@@ -33,13 +34,13 @@ func (s *Stack) setPaused(paused bool) (*Stack, execution.Reply) {
 	return now, execution.Reply{Size: s.Size(), Paused: paused}
 }
 
-// markNative records that an operation of HTTP has pushed or taken items.
+// markNative records that an HTTP operation has pushed or taken items.
 func (s *Stack) markNative(ctx *Context) {
 	s.Native = s.Transient && ctx.Version >= api.QueuesSince
 }
 
-// listQueues has no bound on its bytes, or on the stacks that it passes. A list with groups must
-// fit on one page.
+// listQueues returns a page of queues. Unlike the store, it limits neither the reply's bytes nor
+// the number of stacks that it skips. A list that includes consumer groups must fit on one page.
 func (s *Store) listQueues(ctx *Context, q native.ListQueues) execution.Reply {
 	p, next := &execution.Page{LogTime: ctx.LogTime}, ""
 	from, after := q.Cursor()

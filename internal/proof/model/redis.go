@@ -18,17 +18,17 @@ import (
 )
 
 // redisRules executes the operations of dispatch.Operations. It has none of their limits on cost
-// and on the size of replies, and takes all names for valid.
+// and on the size of replies, and assumes that all names are valid.
 type redisRules struct {
 	*Store
 	ctx   *Context
-	draws *uint64 // the random pops of the request so far
+	draws *uint64 // counts the request's random pops so far
 }
 
-// raw returns what a name stands for over HTTP.
+// raw returns the thing of that name as the HTTP API sees it, which includes an empty stack.
 func (r redisRules) raw(name string) Thing { return r.things.At(r.ctx.Index, name) }
 
-// get returns what a name stands for under Redis's rules, where an empty stack is absent.
+// get returns the thing of that name as Redis clients see it: an empty stack is absent.
 func (r redisRules) get(name string) Thing {
 	if s, ok := r.raw(name).(*Stack); ok && s.Size() == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (r redisRules) tooLarge(values ...[]byte) bool {
 
 func refuse(code execution.Code) execution.Reply { return execution.Reply{Code: code} }
 
-// do executes the operation that has this argument.
+// do executes the operation that the type of argument identifies.
 func (r redisRules) do(argument any) execution.Reply {
 	switch c := argument.(type) {
 	case dispatch.Exec:
@@ -152,7 +152,8 @@ func (r redisRules) exec(c dispatch.Exec) (reply execution.Reply) {
 		result := redisRules{r.of(step), r.ctx, r.draws}.do(o.Value(a))
 		if result.Code == execution.TooCostly && c.Pipelined {
 			break
-		} else if result.Code == execution.TooCostly { // in a read; the model has no trials of MULTI
+		} else if result.Code == execution.TooCostly {
+			// This happens only in a read, because the model never runs a MULTI as a trial.
 			return result
 		} else if !c.Pipelined && !r.ctx.Trial && r.isRefusal(result) {
 			restore()
@@ -222,7 +223,7 @@ func (r redisRules) describe(name string) execution.Reply {
 	return reply
 }
 
-// Overhead returns what a stack counts towards the quota, besides its name and its items.
+// Overhead returns the bytes that a stack counts towards the quota, besides its name and its items.
 func (s *Stack) Overhead(version uint64) int {
 	if version >= api.SmallStacksSince && s.Expires == 0 &&
 		(len(s.Items) == 0 || len(s.Items) == 1 && !s.Items[0].InSlot) {
@@ -244,7 +245,8 @@ func (r redisRules) delete(names ...string) (reply execution.Reply) {
 	return reply
 }
 
-// deadline returns the log time at which a name is to expire, or 0. A past time is the present.
+// deadline returns the log time at which a name is to expire, or 0 for never. If e is not in the
+// future, it returns the current log time, and past is true.
 func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool) {
 	switch e.Mode {
 	case redis.Never:
@@ -322,7 +324,7 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 	return execution.Reply{}
 }
 
-// scan takes only patterns that package path matches as Redis does.
+// scan executes a SCAN. It supports only the patterns that package path matches as Redis does.
 func (r redisRules) scan(q redis.Scan, of keyspace.Type) (reply execution.Reply) {
 	literal := q.Pattern[:bytes.IndexAny(append(bytes.Clone(q.Pattern), '*'), `*?[\`)]
 	if bytes.HasPrefix(literal, []byte(q.Prefix)) {

@@ -30,7 +30,8 @@ func (r redisRules) editBits(c redis.EditBits, writes bool) (reply execution.Rep
 	return reply
 }
 
-// applyBits treats the value as one large number.
+// applyBits executes one action of BITFIELD on value, in place, and returns the action's result. It
+// treats the whole value as one large number.
 func applyBits(f redis.BitField, value []byte) (result []byte) {
 	z := func() *big.Int { return new(big.Int) }
 	whole, shift := z().SetBytes(value), uint(8*len(value))-uint(f.Offset)-uint(f.Bits)

@@ -34,7 +34,8 @@ func (r redisRules) listObjects(q redis.ListObjects) execution.Reply {
 	return reply
 }
 
-// readObject truncates by bytes, so long values must be ASCII.
+// readObject returns a page of an object's members. It truncates previews by bytes, so it agrees
+// with the store only if long values are ASCII.
 func (r redisRules) readObject(q redis.ReadObject) execution.Reply {
 	var all []Member
 	switch x := r.get(q.Name).(type) {
@@ -80,7 +81,7 @@ func formatMember(of keyspace.Type, m Member) Member {
 	return m
 }
 
-// routedArgument is like argument, for redis.Routed.
+// routedArgument is like argument, for the operations of redis.Routed.
 func (d *RedisDrawer) routedArgument(zero any) any {
 	name, limit := d.nameOf(oneOf(d, keyspace.DictTypes[:]...)), oneOf[uint64](d, 1, 2, redis.PageRows)
 	switch zero.(type) {

@@ -16,15 +16,16 @@ type RedisDrawer struct {
 	Below func(n int) int // returns a random number from 0 to n-1
 	Name  func() string
 	Value func() []byte
-	// Now and Op are about the Unix time in ms and the op that the operation will meet.
+	// Now and Op estimate the Unix time in ms and the op at which the operation will be executed.
 	Now, Op uint64
-	Version uint64 // of the cluster; no operation of a later one is drawn
+	Version uint64 // the cluster version; operations of later versions are not drawn
 }
 
 func oneOf[T any](d *RedisDrawer, all ...T) T { return all[d.Below(len(all))] }
 
-// Draw returns an encoded query, or an encoded command. Every declared operation can be drawn,
-// except for returns, which no client sends, and handlers, which are compared with redis-server.
+// Draw returns an encoded query if read is true, and otherwise an encoded command. Every declared
+// operation can be drawn, with two exceptions: "return", which no client sends, and the operations
+// of package handlers, which other tests compare with redis-server.
 func (d *RedisDrawer) Draw(read bool) []byte {
 	for {
 		if o := d.operation(); o.Read == read {

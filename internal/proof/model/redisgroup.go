@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
-// The model has the commands of groups in these forms, on a name that is a stream or absent:
+// The model supports the commands of consumer groups in these forms, on a name that is a stream or
+// is absent:
 //
 //	XGROUP CREATE key group 0|$ MKSTREAM
 //	XGROUP SETID key group id
@@ -42,12 +43,13 @@ func replyOf(all elements) (reply execution.Reply) {
 	return reply
 }
 
-// groupCall is a command at work on copies of its stream and its group.
+// groupCall holds one command of a consumer group while it runs. The command works on copies of its
+// stream and its group.
 type groupCall struct {
 	Group
 	stream              *Dict
 	key, name           string
-	arguments           []string // the others
+	arguments           []string // the arguments after the key and the group's name
 	hasStream, hasGroup bool
 	logTime             uint64
 }
@@ -74,7 +76,9 @@ func (r redisRules) doToGroup(argument any) execution.Reply {
 	switch w := argument.(type) {
 	case handlers.ReadWords:
 		return replyOf(r.newGroupCall(w.Words).run(w.Command))
-	case handlers.Poll: // for new entries, by a consumer that does not exist and so needs no refresh
+	case handlers.Poll:
+		// The tests poll only for new entries, and as a consumer that does not exist, so that no
+		// consumer's idle time needs a refresh.
 		if c := r.newGroupCall(w.Words); !c.hasGroup || c.mustWait() {
 			return replyOf(c.run(w.Command))
 		}
@@ -99,7 +103,7 @@ func (r redisRules) writeGroup(w handlers.Words) execution.Reply {
 	if delete(c.stream.Groups, c.name); c.hasGroup {
 		c.stream.Groups[c.name] = c.Group
 	}
-	if c.hasStream { // WATCH does not notice
+	if c.hasStream { // bypasses Store.change, so WATCH does not notice the write
 		r.things.Set(r.ctx.Index, c.key, c.stream)
 	} else if c.hasGroup {
 		r.save(c.key, c.stream)
@@ -198,7 +202,8 @@ func (c *groupCall) redeliver(id, consumer string) elements {
 	return elements{"e" + id + c.stream.Members[rank].Value}
 }
 
-// claim returns the entry if it was pending and idle, and otherwise nothing.
+// claim gives a pending entry that has been idle for at least minIdle ms to consumer, and returns
+// it. Otherwise it returns nil.
 func (c *groupCall) claim(id, consumer string, minIdle uint64) []elements {
 	if c.stream.rank(id) < 0 {
 		delete(c.Pending, id)

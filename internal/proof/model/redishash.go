@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// withDict passes a copy of an object to do, unless the name has another type.
+// withDict calls do with a copy of the object that t names, and returns the reply that do has
+// filled in. If the name has another type, it returns WrongType instead.
 func (r redisRules) withDict(t redis.Typed, do func(*Dict, *execution.Reply)) execution.Reply {
 	d, ok := r.dict(t.Type, t.Name)
 	if !ok {
@@ -73,7 +74,8 @@ func (r redisRules) doToMembers(argument any) execution.Reply {
 	return r.incrField(argument.(redis.IncrField))
 }
 
-// scanMembers takes only patterns that are a prefix and a star.
+// scanMembers scans the members of a Dict. It supports only patterns that are a prefix followed by
+// a star.
 func (r redisRules) scanMembers(q redis.ScanMembers) execution.Reply {
 	return r.withDict(q.Typed, func(d *Dict, reply *execution.Reply) {
 		page := d.Members
@@ -135,7 +137,8 @@ func (r redisRules) setMembers(c redis.SetMembers) (reply execution.Reply) {
 	return reply
 }
 
-// incrField treats the field as a key.
+// incrField increments a field of a hash. It reuses the rules of strings, by copying the field to a
+// key in a temporary store.
 func (r redisRules) incrField(c redis.IncrField) (reply execution.Reply) {
 	d, ok := r.dictToChange(keyspace.Hash, c.Name)
 	if !ok {

@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// nameOf draws a name. Most are for one type alone, so that its objects live long enough to grow.
+// nameOf draws a name for an object of the given type. Most of the names are used for that type
+// alone, so that its objects live long enough to grow.
 func (d *RedisDrawer) nameOf(of keyspace.Type) string {
 	return oneOf(d, d.Name(), of.Class(), of.Class(), of.Class()+"2")
 }
@@ -22,7 +23,8 @@ func (d *RedisDrawer) member() []byte {
 	return oneOf(d, d.Value(), strconv.AppendInt(nil, int64(d.Below(12)), 10))
 }
 
-// hashArgument is like argument, for hashes, sets and bit fields. It returns any other unchanged.
+// hashArgument is like argument, for hashes, sets and bit fields. If zero has any other type, it
+// returns zero unchanged.
 func (d *RedisDrawer) hashArgument(zero any) any {
 	const hash, set = keyspace.Hash, keyspace.Set
 	yes := func() bool { return d.Below(2) == 0 }
@@ -65,7 +67,8 @@ func (d *RedisDrawer) hashArgument(zero any) any {
 	case redis.SampleMembers:
 		return redis.SampleMembers{
 			Name: d.nameOf(set), Count: uint64(d.Below(5)), Distinct: yes(),
-			Seed: redis.MaxExecSteps + 1 + uint64(d.Below(100)), // the store varies a lower one
+			// The store would mix a nonce into a lower seed.
+			Seed: redis.MaxExecSteps + 1 + uint64(d.Below(100)),
 		}
 	case redis.CombineSets:
 		return d.combineSets()

@@ -13,8 +13,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/handlers"
 )
 
-// list returns a copy of a stack that may be changed, and the code of an operation that needs
-// items.
+// list returns a copy of the named stack, which the caller may change. The code is OK if the stack
+// has items. If the name is unused or the stack is empty, it returns an empty stack and
+// NoSuchStack. If the name has another type, it returns nil and WrongType.
 func (r redisRules) list(name string) (*Stack, execution.Code) {
 	s := r.Stack(r.ctx.Index, name)
 	switch {
@@ -28,7 +29,8 @@ func (r redisRules) list(name string) (*Stack, execution.Code) {
 	return now, execution.NoSuchStack
 }
 
-// putList stores a changed list. An emptied one loses its deadline, or goes.
+// putList stores a changed list. An empty list loses its deadline. It is deleted if it is transient
+// and has no reserved or delayed items.
 func (r redisRules) putList(name string, s *Stack) execution.Reply {
 	if s.Size() == 0 {
 		s.Expires = 0
@@ -130,7 +132,7 @@ func (r redisRules) pop(c native.Pop) execution.Reply {
 	})
 }
 
-// takeMany takes items off an end, and returns them in that order.
+// takeMany takes count items off an end, and returns them in the order in which it took them.
 func (s *Stack) takeMany(end keyspace.End, count int) (taken []Item) {
 	for range count {
 		taken = append(taken, s.take(end))
@@ -138,7 +140,8 @@ func (s *Stack) takeMany(end keyspace.End, count int) (taken []Item) {
 	return taken
 }
 
-// withoutGroup returns a job after a Redis command has removed or moved it.
+// withoutGroup returns the job without its job group. A job leaves its group when a Redis command
+// removes or moves it.
 func withoutGroup(job keyspace.Job) keyspace.Job {
 	job.Group = keyspace.JobGroup{}
 	return job
@@ -240,7 +243,7 @@ func first[T any](all []T, count uint64) []T {
 	return all[:min(count, uint64(len(all)))]
 }
 
-// values returns the values from an end.
+// values returns the values of all items, beginning at the given end.
 func (s *Stack) values(end keyspace.End) (all [][]byte) {
 	for _, item := range s.Items {
 		all = append(all, item.Value)
@@ -251,7 +254,7 @@ func (s *Stack) values(end keyspace.End) (all [][]byte) {
 	return all
 }
 
-// span turns Redis's indexes into a range of offsets from the top.
+// span converts Redis's inclusive indexes to a half-open range of offsets from the top.
 func (s *Stack) span(start, stop int64) (from, to int) {
 	size := int64(len(s.Items))
 	if start < 0 {
@@ -266,8 +269,8 @@ func (s *Stack) span(start, stop int64) (from, to int) {
 	return int(start), int(stop + 1)
 }
 
-// indexes returns the offsets from the top of the items with a value. It compares the first
-// maxItems from an end, or all if that is 0.
+// indexes returns the offsets from the top of the items that equal value. It searches the first
+// maxItems items from the given end, or all items if maxItems is 0.
 func (s *Stack) indexes(value []byte, end keyspace.End, maxItems uint64) (all []int) {
 	for i, v := range first(s.values(end), maxItems) {
 		if end == keyspace.Bottom {
@@ -288,8 +291,9 @@ func (s *Stack) findAll(q redis.Find) (reply execution.Reply) {
 	return reply
 }
 
-// edit replaces a range of offsets from the top by what change makes of its items. The items
-// between it and the nearer end get new positions.
+// edit replaces the items at the offsets [from, to) from the top with the result of change. change
+// receives those items, and as passed the items between them and the nearer end of the stack. The
+// passed items get new positions.
 func (s *Stack) edit(name string, from, to int, change func(passed, items []Item) []Item) {
 	end, outer := keyspace.Top, from
 	if below := len(s.Items) - to; below < outer {

@@ -59,7 +59,8 @@ func (r redisRules) doToSet(argument any) execution.Reply {
 	return r.combineSets(argument.(redis.CombineSets))
 }
 
-// sample draws members with the store's random numbers. It changes their order.
+// sample draws count members with the same random numbers as the store. If distinct is true, it
+// overwrites elements of d.Members, so d must be a copy.
 func (d *Dict) sample(seed, count uint64, distinct bool) (drawn [][]byte) {
 	seed, rest := statemachine.Mix(seed, uint64(len(d.Members))), d.Members
 	for i := uint64(0); i < count && len(rest) > 0; i++ {

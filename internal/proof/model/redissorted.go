@@ -14,7 +14,7 @@ import (
 
 func sortedSet(name string) redis.Typed { return redis.Typed{Name: name, Type: keyspace.SortedSet} }
 
-// score returns the score of a member, which is 1 in a set.
+// score returns the score of a member. A member of a plain set has the score 1.
 func (m Member) score() float64 {
 	if m.Value == "" {
 		return 1
@@ -22,7 +22,7 @@ func (m Member) score() float64 {
 	return redis.DecodeScore(m.Value)
 }
 
-// plain returns 0 in place of -0 and NaN.
+// plain returns score, or 0 if score is -0 or NaN.
 func plain(score float64) float64 {
 	if score == 0 || math.IsNaN(score) {
 		return 0
@@ -30,7 +30,8 @@ func plain(score float64) float64 {
 	return score
 }
 
-// pageOf returns a copy of at most count members, after skipping some from either end.
+// pageOf returns a copy of at most count members, after the first skip members. If reverse is true,
+// it begins at the last member and goes backwards.
 func pageOf(members []Member, reverse bool, skip, count uint64) []Member {
 	if members = slices.Clone(members); reverse {
 		slices.Reverse(members)
@@ -129,7 +130,7 @@ func (r redisRules) popScored(c redis.PopScored) execution.Reply {
 // within returns the members of an interval, the lowest first.
 func (d *Dict) within(in redis.Interval, reverse bool) (all []Member) {
 	size := len(d.Members)
-	side := func(rank int, b redis.Bound) int { // on which the member is
+	side := func(rank int, b redis.Bound) int { // compares the member at rank with b
 		switch m := d.Members[rank]; {
 		case in.By == redis.ByScore:
 			return cmp.Compare(m.score(), b.Score)
@@ -145,7 +146,9 @@ func (d *Dict) within(in redis.Interval, reverse bool) (all []Member) {
 	}
 	begun := func(i int) bool { return side(i, in.Min) > 0 || side(i, in.Min) == 0 && !in.Min.Open }
 	ended := func(i int) bool { return side(i, in.Max) > 0 || side(i, in.Max) == 0 && in.Max.Open }
-	if in.By == redis.ByMember { // the search decides the result if the members do not ascend
+	// Use a binary search, because its path decides the result if the members' names are not in
+	// ascending order.
+	if in.By == redis.ByMember {
 		from := sort.Search(size, begun)
 		return d.Members[from:max(from, sort.Search(size, ended))]
 	}

@@ -22,7 +22,8 @@ func (d *RedisDrawer) scores(count int) (all redis.Scores) {
 	return all
 }
 
-// sortedArgument is like argument, for sorted sets and streams. It returns any other unchanged.
+// sortedArgument is like argument, for sorted sets and streams. If zero has any other type, it
+// returns zero unchanged.
 func (d *RedisDrawer) sortedArgument(zero any) any {
 	const sorted = keyspace.SortedSet
 	source := func() []byte { return []byte(d.typed(sorted, sorted, sorted, keyspace.Set).Name) }
@@ -32,7 +33,7 @@ func (d *RedisDrawer) sortedArgument(zero any) any {
 		for i := range d.Below(8) / 7 * keyspace.MaxPackedMembers {
 			c.Members = append(c.Members, strconv.AppendInt(nil, int64(i), 10))
 		}
-		mask := d.Below(64) // so each option has a chance of one in four
+		mask := d.Below(64) // ANDed with a second draw, so each option has a chance of 1 in 4
 		if c.Options = redis.AddOptions(mask & d.Below(64)); c.Options.Has(redis.Increment) {
 			c.Members = c.Members[:1]
 		}

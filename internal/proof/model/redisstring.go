@@ -118,8 +118,8 @@ func (r redisRules) take(c redis.TakeKey) execution.Reply {
 	return execution.Reply{Values: [][]byte{k.Value}}
 }
 
-// update changes a copy of a key, and stores that unless the reply is an error. The copy of an
-// absent key has no revision.
+// update calls change with a copy of a key, and stores the copy unless the reply is an error. If
+// the key is absent, change gets a Key whose Revision is 0.
 func (r redisRules) update(name string, change func(*Key) execution.Reply) execution.Reply {
 	var now Key
 	if k, isKey := r.get(name).(*Key); isKey {
@@ -148,14 +148,16 @@ func (r redisRules) incr(k *Key, c native.IncrKey) execution.Reply {
 	return reply
 }
 
-// incrFloat is right only for numbers that need no rounding.
+// incrFloat adds a decimal number to k. It agrees with the store only for numbers that need no
+// rounding.
 func (r redisRules) incrFloat(k *Key, c redis.IncrFloat) execution.Reply {
 	if k.Revision == 0 {
 		k.Value = []byte("0")
 	}
 	sum, isNumber := new(big.Rat).SetString(string(k.Value))
 	by, isAmount := new(big.Rat).SetString(string(c.By))
-	// Package big also reads hexadecimal numbers, and APPEND can make one. The store does not.
+	// Package big accepts hexadecimal numbers, which the store refuses. APPEND can create such a
+	// value.
 	if !isNumber || !isAmount || strings.Contains(string(k.Value), "x") {
 		return refuse(execution.NotANumber)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// The model has no interpreter. It has the meaning of a few texts, which run the commands in their
-// arguments and then end in different ways.
+// The model has no Lua interpreter. It hard-codes the effect of a few scripts (scriptTexts), which
+// run the commands in their arguments and then end in different ways.
 
 type ending int
 
@@ -30,7 +30,8 @@ const (
 	failsToCompile
 )
 
-// runCommands takes each command from ARGV, after the number of its words. It shortens the replies.
+// runCommands is the Lua code with which each script begins. It runs the commands in ARGV, where
+// each command follows the number of its words, and collects their replies in a shortened form.
 const runCommands = `local replies, at = {}, 1
 while ARGV[at] do
 	local r = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
@@ -39,8 +40,9 @@ while ARGV[at] do
 end
 `
 
-// scriptTexts has the text for each ending. Both limits are reached in little time: a search counts
-// the whole needle at each place where its first byte is.
+// scriptTexts holds the script for each ending. The scripts that exceed a limit do so quickly. For
+// steps, that is because a search is charged for the whole needle at each place where the needle's
+// first byte occurs.
 var scriptTexts = [...]string{
 	returnsReplies: runCommands + "return table.concat(replies, ' ')",
 	raisesError:    runCommands + "error({err = 'FAILED ' .. #replies})",
@@ -163,10 +165,11 @@ func (r redisRules) limitReply(end ending) execution.Reply {
 	return scriptReply(limitError, limits.MaxScriptSteps, "steps")
 }
 
-// refusedValue is the result of commandInScript that ends the script.
+// refusedValue is the result with which commandInScript reports a refusal, which ends the script.
 const refusedValue = "a value is too large"
 
-// commandInScript runs a command, and returns its reply as runCommands shows it. SELECT changes r.
+// commandInScript runs a command, and returns its reply in the form that runCommands gives it.
+// SELECT switches r to another database.
 func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOnly bool) string {
 	command, name, values := string(words[0]), string(words[1]), words[len(words)-1:]
 	switch writes := command != "GET"; {

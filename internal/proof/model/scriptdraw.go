@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// scriptArgument draws the argument of an operation on scripts, and returns any other as it is.
+// scriptArgument is like argument, for the operations on scripts. If zero has any other type, it
+// returns zero unchanged.
 func (d *RedisDrawer) scriptArgument(zero any) any {
 	switch zero.(type) {
 	case scripting.Eval:

@@ -12,8 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// KeptName is a unique name that stays taken, whatever becomes of its job. The model has no index
-// of the other names: it finds them by scanning the jobs.
+// KeptName is a unique name that stays taken until a given time, even if its job ends earlier. The
+// model has no index of the unique names that are not kept: it finds them by scanning the jobs.
 type KeptName struct {
 	Job        uint64
 	Until      uint64 // log time
@@ -25,8 +25,8 @@ func acceptsUnique(ctx *Context, name string) bool {
 	return ctx.Version >= api.UniqueSince && name != "" && len(name) <= 256 && utf8.ValidString(name)
 }
 
-// jobsNamed returns the jobs that have a name and a state, by their IDs. Among reserved jobs, those
-// that hold the name come first. s may be nil.
+// jobsNamed returns the jobs with the given unique name and state, sorted by ID. Among reserved
+// jobs, those that keep the name (Job.Keeps) come first. s may be nil.
 func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
 	switch s := s.clone(); state {
 	case keyspace.JobWaiting:
@@ -54,10 +54,12 @@ func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
 	return all
 }
 
-// liveStates are the states of a job that is still in its stack, in the order of a lookup.
+// liveStates are the states of a job that still belongs to its stack, in the order in which a
+// lookup by name tries them.
 var liveStates = []keyspace.JobState{keyspace.JobReserved, keyspace.JobWaiting, keyspace.JobDelayed}
 
-// keptName returns the zero KeptName unless the name is kept now. s may be nil.
+// keptName returns the record of a name that is kept at the current log time, or else the zero
+// KeptName. s may be nil.
 func (s *Stack) keptName(ctx *Context, name string) KeptName {
 	if s == nil || s.Kept[name].Until <= ctx.LogTime {
 		return KeptName{}
@@ -65,7 +67,8 @@ func (s *Stack) keptName(ctx *Context, name string) KeptName {
 	return s.Kept[name]
 }
 
-// holderOf returns the ID of the job that makes a push of a name a duplicate, or 0.
+// holderOf returns the ID of the job that holds a unique name, or 0. A push of a name that is held
+// is a duplicate.
 func (s *Stack) holderOf(ctx *Context, name string) uint64 {
 	for _, state := range liveStates {
 		for _, item := range s.jobsNamed(name, state) {
@@ -168,7 +171,8 @@ func (s *Stack) finish(ctx *Context, l Lease) {
 	}
 }
 
-// cancelUnique has no bound on the bytes that it deletes.
+// cancelUnique deletes the delayed jobs that have a unique name. With c.Free it also frees the name
+// if it is kept. Unlike the store, it does not limit the bytes that it deletes.
 func (s *Stack) cancelUnique(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
 	jobs := s.jobsNamed(c.Unique, keyspace.JobDelayed)
 	switch {
@@ -227,7 +231,7 @@ func (s *Store) getJob(ctx *Context, q native.GetJob) execution.Reply {
 	return refuse(execution.NoSuchJob)
 }
 
-// expireNames frees the kept names whose time is over. That takes no op.
+// expireNames frees the kept names that have expired. It does not consume an op.
 func (s *Store) expireNames(ctx *Context) {
 	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
 		now := *stack

@@ -5,10 +5,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// cutWorker returns the label that a lease stores. It is right only for ASCII.
+// cutWorker truncates a worker's label to the length that a lease stores. It agrees with the store
+// only for ASCII.
 func cutWorker(label string) string { return label[:min(len(label), 128)] }
 
-// withoutWorkers returns an encoded operation without the labels of its reserves.
+// withoutWorkers returns an encoded operation without the worker labels of its reserves.
 func withoutWorkers(o *execution.Operation, encoded []byte) []byte {
 	a, err := o.Decode(encoded)
 	if err != nil {
