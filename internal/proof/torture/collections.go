@@ -9,11 +9,12 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// Each set has a hash, a set, a sorted set and a stream under the same names in two databases, so a
-// write that reaches the wrong database shows.
+// Each name set has a Redis hash, set, sorted set and stream. They exist under the same names in
+// two databases, so that the check notices a write that reaches the wrong database.
 var (
 	databases = []int{0, 9}
-	// collectionOps has for each type the read of its whole content, and then its writes.
+	// collectionOps has one row for each type of collection: first the read of its whole content, and
+	// then its writes.
 	collectionOps = [][]string{
 		{history.HGetAll, history.HIncrBy, history.HIncrBy, history.HDel},
 		{history.SMembers, history.SAdd, history.SAdd, history.SRem},
@@ -57,8 +58,8 @@ func (c *loadClient) collectionStep(in set, number int) history.Step {
 	return s
 }
 
-// drawForCollection draws an operation on a collection. Clients of HTTP send some too, so that
-// collections are shared.
+// drawForCollection draws an operation on a collection. It always uses the Redis protocol. Clients
+// that otherwise use HTTP send such operations too, so that several clients share each collection.
 func (c *loadClient) drawForCollection(in set) history.Op {
 	step := c.collectionStep(in, 0)
 	op := history.Op{Client: c.id, Op: step.Do, Args: step.Args, RESP: true}
@@ -114,7 +115,8 @@ func flatten(reply respclient.Reply) (all []string) {
 	return all
 }
 
-// selecting returns a SELECT if an operation is not in the selected database, which it updates.
+// selecting returns a SELECT command if the operation's database is not *selected, and then updates
+// *selected. Otherwise it returns nil.
 func selecting(selected *int, a *history.Args) [][]string {
 	if *selected == a.Database {
 		return nil

@@ -16,16 +16,18 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// Some clients leave while their pops wait. Most only half-close, and read on. They bypass the
-// proxies, so they see exactly which replies the node has written. Each departure has a name of its
-// own, so a missing item belongs to one connection.
+// Some clients disconnect while their pops are in flight. Each such connection is a departure. Most
+// of these clients only close their sending side, and keep reading. They bypass the proxies, so
+// they see exactly which replies the node has written. Each departure uses a key of its own, so a
+// missing item can be traced to one connection.
 
 const (
-	departurePause   = 300 * time.Millisecond // at most, before the pops
+	departurePause   = 300 * time.Millisecond // the longest wait before the pops
 	departureTimeout = 30 * time.Second
 )
 
-// queueType has the commands for a list, a set or a sorted set. @ stands for the name.
+// queueType holds the commands for a list, a set or a sorted set. In each command, @ is a
+// placeholder for the key.
 type queueType struct {
 	add, read       string
 	items           []string
@@ -34,7 +36,7 @@ type queueType struct {
 
 type queueCommand struct {
 	text  string
-	takes int // items, at most
+	takes int // the maximum number of items that it pops
 }
 
 var queueTypes = []*queueType{{
@@ -50,7 +52,8 @@ var queueTypes = []*queueType{{
 	[]queueCommand{{"BZPOPMIN @ 0", 1}, {"BZPOPMAX absent @ 5", 1}},
 }}
 
-// otherWrite makes the pops in its pipeline get UNKNOWN in an outage.
+// otherWrite is a write that is not a pop. During an outage, it causes the pops in the same
+// pipeline to get the error UNKNOWN.
 var otherWrite = queueCommand{"HINCRBY departures pipelines 1", 0}
 
 // draw returns one pop, or a pipeline that begins with one.
@@ -67,7 +70,7 @@ func (q *queueType) draw(random *rand.Rand) []queueCommand {
 type departure struct {
 	history.Departure
 	*queueType
-	process int // of its node; see node.process
+	process int // the process that its node was running; see node.process
 }
 
 func (d *departure) command(text string) []string {
@@ -89,7 +92,8 @@ type departures struct {
 	all []*departure
 }
 
-// startClients adds one client for every two of the load. They end with those.
+// startClients starts one departing client for every two load clients. They stop when the load
+// clients stop.
 func (ds *departures) startClients(ctx context.Context) {
 	for client := range (ds.options.Clients + 1) / 2 {
 		random := rand.New(rand.NewPCG(ds.options.Seed, ^uint64(client)))
@@ -109,7 +113,8 @@ func (ds *departures) startClients(ctx context.Context) {
 	}
 }
 
-// depart adds the items, sends the pops and leaves. It returns false if a node is down.
+// depart adds the items, sends the pops and disconnects. It returns false if it cannot connect to a
+// node, or if the consumer's node restarts meanwhile.
 func (ds *departures) depart(ctx context.Context, d *departure, random *rand.Rand) bool {
 	nodes := ds.cluster.nodes
 	upTo := func(limit time.Duration) { rest(ctx, time.Duration(random.Int64N(int64(limit)))) }
@@ -156,9 +161,10 @@ func (ds *departures) depart(ctx context.Context, d *departure, random *rand.Ran
 	return true
 }
 
-// halfClose ends a connection's input, and reports whether it has then read all replies.
+// halfClose closes the sending side of c, and records the replies in d. It reports whether it has
+// read all replies that the node has written.
 func (ds *departures) halfClose(d *departure, c *respclient.Conn, commands []queueCommand) bool {
-	_ = c.Conn.(*net.TCPConn).CloseWrite() // if the connection has ended, so do the reads
+	_ = c.Conn.(*net.TCPConn).CloseWrite() // if the connection is broken, the reads below fail too
 	for _, command := range commands {
 		reply, err := c.Receive()
 		switch code := strings.ToLower(reply.ErrorCode()); {
@@ -176,8 +182,9 @@ func (ds *departures) halfClose(d *departure, c *respclient.Conn, commands []que
 	return true
 }
 
-// finish reads the stored items, and writes the departures to the history. The clients and the
-// faults must have ended. It waits for items that a node may still put back.
+// finish reads the items that are still stored, and writes the departures to the request history.
+// The clients and the faults must have ended. It waits for missing items that a node may still put
+// back.
 func (ds *departures) finish(ctx context.Context) {
 	var waited time.Duration
 	for chunk := range slices.Chunk(ds.all, 200) {

@@ -1,7 +1,7 @@
 // Package torture runs a cluster of real processes on this machine and causes faults: it kills,
-// pauses and stops nodes, fills disks, and lets links lose, repeat, delay, block and break
-// messages. Meanwhile clients use the cluster. All their requests and answers go to a history
-// (torture/history), which torture/check checks.
+// pauses and stops nodes, fills disks, and lets links lose, duplicate, delay, block and break
+// messages. Meanwhile clients use the cluster. All their requests and answers go to a request
+// history (torture/history), which torture/check checks.
 //
 // # Faults
 //
@@ -34,4 +34,12 @@
 // through the Go client, with its own retries. Clients move to new names regularly, to keep the
 // linearizability search small. One more client watches all keys, and others disconnect during
 // their pops.
+//
+// # Terms
+//
+// A name set is the names of the objects that those three clients share; its Go type is set. A
+// departure is a connection that its client closes during its pops.
+//
+// A collection is a Redis hash, set, sorted set or stream. A batch is a reserve of several items in
+// one request. To draw an operation is to generate it at random.
 package torture

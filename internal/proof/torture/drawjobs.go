@@ -6,8 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// jobStep draws an operation with delays or priorities. It keeps them few: a check must try each
-// order in which the pending delays and leases can end.
+// jobStep draws an operation with delays or priorities. It keeps the pending delays and leases few,
+// because the check must try each order in which they can end.
 func (c *loadClient) jobStep(in set, value string) history.Step {
 	stack, count := in.stack(), 1+c.random.IntN(3)/2
 	if c.random.IntN(2) == 0 {
@@ -35,8 +35,9 @@ func (c *loadClient) jobStep(in set, value string) history.Step {
 	return s
 }
 
-// mayStartTimers reports whether the client's last delayed push or batch has had time to end. If
-// so, the next one begins now. That bounds the pending ones at any rate of requests.
+// mayStartTimers reports whether the delays or leases of the client's last delayed push or batch
+// have had time to end. If so, it records that the next ones start now. This bounds the number of
+// pending delays and leases, whatever the rate of requests.
 func (c *loadClient) mayStartTimers() bool {
 	if time.Since(c.timersStarted) < longestMs*time.Millisecond {
 		return false
@@ -53,7 +54,7 @@ func (c *loadClient) withLease(a history.Args) history.Args {
 	return a
 }
 
-// useWallClock sometimes replaces the delay of a push by a time.
+// useWallClock sometimes replaces the relative delay of a push with a wall-clock time.
 func (c *loadClient) useWallClock(a *history.Args) {
 	if a.DelayMs > 0 && c.random.IntN(4) == 0 {
 		at := time.Now().Add(time.Duration(a.DelayMs) * time.Millisecond)
@@ -61,7 +62,8 @@ func (c *loadClient) useWallClock(a *history.Args) {
 	}
 }
 
-// rememberJobs stores the leases of a batch, and the last delayed item of a response.
+// rememberJobs stores the leases that a batch has returned, and the last delayed item in a
+// response, so that the client can later acknowledge or cancel them.
 func (c *loadClient) rememberJobs(a *history.Args, r *history.Result) {
 	for _, id := range r.IDs {
 		c.delayed = history.Args{Stack: a.Stack, ID: id}

@@ -11,8 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// suitsGoClient reports whether doWithGoClient can send an operation. It must have no idempotency
-// key, because the client generates its own.
+// suitsGoClient reports whether doWithGoClient can send an operation. The operation must have no
+// idempotency key, because the Go client generates its own.
 func suitsGoClient(op *history.Op) bool {
 	if op.RESP || op.Key != "" {
 		return false
@@ -28,9 +28,9 @@ func suitsGoClient(op *history.Op) bool {
 	return op.Op == history.Incr
 }
 
-// doWithGoClient sends an operation through package client, and fills in its outcome. The history
-// has the whole call as one request, so its check fails if the client's retries and hedges apply a
-// write twice, or if the client misreports an outcome.
+// doWithGoClient sends an operation through package client, and fills in its outcome. The request
+// history records the whole call as one request. So the check fails if the client's retries and
+// hedged requests apply a write twice, or if the client misreports an outcome.
 func (c *Caller) doWithGoClient(ctx context.Context, op history.Op) history.Op {
 	op.CallNs = c.now()
 	result, meta, err := callGoClient(ctx, c.goClient, &op)
@@ -79,7 +79,7 @@ func callGoClient(ctx context.Context, c *client.Client, op *history.Op) (
 	case history.Get:
 		v, err := c.Get(ctx, a.Key, client.ReadOptions{})
 		result := history.Result{Values: []string{string(v.Value)}}
-		_ = result.Revision.UnmarshalText([]byte(v.Revision)) // a missing key has none
+		_ = result.Revision.UnmarshalText([]byte(v.Revision)) // a missing key has no revision
 		return result, v.Meta, err
 	default:
 		sum, err := c.Incr(ctx, a.Key, a.By, client.WriteOptions{})

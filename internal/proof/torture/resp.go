@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// respCaller sends the requests of one client over the Redis protocol. It repeats nothing.
+// respCaller sends the requests of one client over the Redis protocol. It never retries.
 type respCaller struct {
 	addresses []string // by node
 	now       func() int64
@@ -27,7 +27,8 @@ func (c *respCaller) close() {
 	}
 }
 
-// connect reports whether it has a connection to a node that has just answered, in database 0.
+// connect connects to a node, unless it is connected to it already, and selects database 0. It
+// reports whether the node has answered.
 func (c *respCaller) connect(node int, patience time.Duration) bool {
 	if c.node != node {
 		c.close()
@@ -45,13 +46,14 @@ func (c *respCaller) connect(node int, patience time.Duration) bool {
 	return c.conn != nil
 }
 
-// do sends operations in one write, and returns them with their outcomes. A transaction is alone.
+// do sends operations as one pipeline, and returns them with their outcomes. A transaction must be
+// the only operation in ops.
 func (c *respCaller) do(
 	ctx context.Context, ops []history.Op, node int, patience time.Duration,
 ) []history.Op {
 	ops, called := slices.Clone(ops), c.now()
 	watched := ops[0].Args.If != nil && !ops[0].Script
-	if watched { // the history needs a condition even if nothing is read
+	if watched { // the request history needs a condition, even if the key is never read
 		ops[0].Args.If = []history.Condition{{Key: ops[0].Args.If[0].Key, Exists: new(false)}}
 	}
 	commands, selected := make([][][]string, len(ops)), 0
@@ -62,7 +64,8 @@ func (c *respCaller) do(
 			ops[i].Position = i + 1
 		}
 	}
-	// Some clients wait long enough to get UNKNOWN, which comes after 2.5 s.
+	// Double the timeout, so that some clients wait long enough to get UNKNOWN, which comes after
+	// 2.5 s.
 	if !c.connect(node, 2*patience) {
 		return ops
 	}
@@ -90,7 +93,8 @@ func (c *respCaller) do(
 	return ops
 }
 
-// watch watches a key, and makes the condition test for the value that it then reads.
+// watch sends WATCH and GET for the condition's key. If the key exists, it changes the condition to
+// expect the value that it has read. It reports whether both commands succeeded.
 func (c *respCaller) watch(condition *history.Condition) (ok bool) {
 	reply, err := c.conn.Do("WATCH", condition.Key)
 	if err != nil || reply.Text != "OK" {
@@ -102,7 +106,8 @@ func (c *respCaller) watch(condition *history.Condition) (ok bool) {
 	return err == nil && reply.Kind == '$'
 }
 
-// commandsOf returns the commands of an operation. The last one gets its reply.
+// commandsOf returns the commands of an operation. The reply to the last command is the operation's
+// reply.
 func commandsOf(op *history.Op, selected *int) [][]string {
 	all, last := selecting(selected, &op.Args), []string{"EXEC"}
 	switch {
@@ -183,8 +188,8 @@ func understandRESP(op *history.Op, reply respclient.Reply) {
 	}
 }
 
-// resultOf returns what a reply means. The code of an error is its first word, unless it is an
-// answer.
+// resultOf converts a reply to a Result. An error that counts as an answer (see history.IsAnswer)
+// gets that answer's code. Any other error's code is its first word, in lower case.
 func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result {
 	code := func(code string) history.Result { return history.Result{Code: code} }
 	number, _ := strconv.Atoi(reply.Text)
@@ -220,7 +225,7 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 // resultOfSteps returns the result of a transaction from the replies to one of its branches.
 func resultOfSteps(a *history.Args, held bool, reply respclient.Reply) history.Result {
 	steps := a.Steps(held)
-	var positions []int // of the steps' replies, among those to SELECT
+	var positions []int // of each step's reply; the other replies answer SELECTs
 	replies, selected := 0, 0
 	for i := range steps {
 		replies += len(selecting(&selected, &steps[i].Args)) + 1

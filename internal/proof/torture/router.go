@@ -9,11 +9,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// Once a node has joined, all nodes dial the addresses that their peers advertise, and no longer
-// the proxies in --cluster. So in a cluster with non-voters, each node advertises a router, which
-// passes a connection on to the proxy for the node that has dialled.
+// Once a node has joined the cluster, all nodes dial the addresses that their peers advertise,
+// instead of the proxies in --cluster. So in a cluster with non-voters, each node advertises the
+// address of a router. The router reads from a connection's hello which node has dialled, and
+// forwards the connection to the proxy of that link.
 
-// listenRouter starts the router of the node with an index. It runs until its listener is closed.
+// listenRouter starts the router of the node c.nodes[to]. The router runs until the returned
+// listener is closed.
 func (c *cluster) listenRouter(to int) (net.Listener, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,7 +42,7 @@ func (c *cluster) route(conn net.Conn, to int) {
 		return
 	}
 	address := c.nodes[to].Peer
-	hello, _ := wire.DecodeHello(body) // the node refuses one that is malformed
+	hello, _ := wire.DecodeHello(body) // the node itself refuses a malformed hello
 	if from := hello.Node - 1; from < uint64(len(c.nodes)) && c.peers[from][to] != nil {
 		address = c.peers[from][to].Address()
 	}

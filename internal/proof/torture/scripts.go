@@ -26,7 +26,8 @@ for i, command in ipairs(cjson.decode(ARGV[held and 2 or 3])) do
 end
 return {held and 1 or 0, replies}`
 
-// drawScript draws a compare-and-set, the release of a lock, a move between lists, or any steps.
+// drawScript draws a transaction that runs as a Lua script: a compare-and-set, the release of a
+// lock, a move between lists, or a few random steps.
 func (c *loadClient) drawScript(in set) history.Op {
 	op := history.Op{Client: c.id, Op: history.Txn, RESP: true, Script: true}
 	a, key := &op.Args, in.key(c.random.IntN(keysOfSet)*c.random.IntN(2))
@@ -57,7 +58,8 @@ func (c *loadClient) drawScript(in set) history.Op {
 	if hasWrites(a) && c.random.IntN(10) < 6 {
 		op.Key = fmt.Sprintf("k%d-%d", c.id, c.made)
 	}
-	// Once the cluster has acknowledged the text, no fault may lead to NOSCRIPT.
+	// Once the cluster has acknowledged the script's text, EVALSHA must not get NOSCRIPT after any
+	// fault.
 	op.ByHash = c.scriptStored && c.random.IntN(4) > 0
 	return op
 }

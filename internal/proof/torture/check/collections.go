@@ -9,17 +9,20 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// A history has the replies about collections as Redis clients see them, so their model works on
-// those, and shares no code with the store.
+// A request history records the replies of collections as Redis clients see them. So the model of
+// collections computes such replies directly, and shares no code with the store.
 
-// collection is a hash, a set, a sorted set or a stream. It has a number for each member: its
-// value, 0, its score, or its position. The entries of a stream have unique values.
+// collection is a hash, a set, a sorted set or a stream. It maps each member to a number: the
+// field's value in a hash, 0 in a set, the score in a sorted set, and the entry's position in a
+// stream. A stream's entries have unique values, which serve as the members.
 type collection map[string]int64
 
-// stepCollection executes an operation on a collection. It changes t, which is not shared yet.
+// stepCollection executes an operation on a collection, and returns its result. It changes t, which
+// must not be shared yet.
 func (t things) stepCollection(s *history.Step) history.Result {
 	c := collection{}
-	if was, found := t[s.Thing()].(*collection); found { // a pointer, because things are compared
+	// The map is stored as a pointer, because things.equal compares with ==.
+	if was, found := t[s.Thing()].(*collection); found {
 		maps.Copy(c, *was)
 	}
 	var r history.Result

@@ -12,14 +12,15 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// In a check, the time of a delayed item is the earliest at which it may fall due. Clients know
-// neither log time nor the jitter of a backoff.
+// The check gives each delayed item the earliest time at which it may become due. It cannot use the
+// exact time, because clients see neither log time nor the jitter of a backoff.
 
 // wallClockSlack is how far the cluster's wall clock may be ahead of the clients'.
 const wallClockSlack = time.Second
 
-// withoutWallClock returns an operation's arguments, with the shortest delay that its time allows.
-// If that time may have passed, a push that has returned no IDs was an ordinary one.
+// withoutWallClock returns an operation's arguments, with a wall-clock time (At) converted to the
+// shortest delay that it allows. If that time may already have passed, and the push has returned no
+// IDs, the push was not delayed, and gets no delay. began is the start of the run.
 func (a *act) withoutWallClock(began time.Time) *history.Args {
 	args := a.op.Args
 	if args.At != "" {
@@ -42,8 +43,8 @@ func minBackoffMs(l model.Lease) uint64 {
 	return (whole + 1) / 2
 }
 
-// removeJitter shortens the backoffs that a request has begun. It changes only stacks that the
-// request has replaced.
+// removeJitter shortens each backoff that a nack of r has started to its minimum. before and t are
+// the states before and after r. It changes only the stacks of t that r has replaced.
 func (t things) removeJitter(before things, r *request) {
 	for _, d := range r.deeds() {
 		was, _ := before[d.args.Stack].(*model.Stack)
@@ -59,8 +60,9 @@ func (t things) removeJitter(before things, r *request) {
 	}
 }
 
-// delivered returns t after a delayed item of a stack has fallen due, for each that can by then.
-// The values of one push have consecutive IDs, and keep their order.
+// delivered returns one state for each delayed item of s that can become due by the time by. That
+// state is t after the item has entered its stack. The values of one push have consecutive IDs, and
+// must become due in that order.
 func (t things) delivered(name string, s *model.Stack, by, version uint64) (all []things) {
 	for _, d := range s.Delayed {
 		if d.At <= by && (d.Returns || !slices.ContainsFunc(s.Delayed, func(x model.Delayed) bool {
@@ -74,8 +76,9 @@ func (t things) delivered(name string, s *model.Stack, by, version uint64) (all 
 	return all
 }
 
-// explainDelayed is explain for a list of delayed items, whose order it cannot judge. It learns the
-// IDs of items whose push or reserve has an unknown outcome.
+// explainDelayed is like explain, for a list of delayed items: it reports whether the items that
+// the client received (told) match the model's rows, in any order. If an item's push or reserve has
+// an unknown outcome, it stores the item's real ID in t.
 func (t things) explainDelayed(name string, rows []execution.Row, told []history.Item) bool {
 	for _, item := range told {
 		i := slices.IndexFunc(rows, func(r execution.Row) bool {

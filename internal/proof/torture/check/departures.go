@@ -10,12 +10,13 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// In a long run every node is killed at some time, which would excuse every loss. So a kill does
-// not count once the node has acknowledged provingWrites writes since the client left, each begun
-// provingGap after the one before had ended. A return needs one such write.
+// A kill excuses the loss of items that the node had not yet put back. But in a long run every node
+// is killed at some time, which would excuse every loss. So a kill is no longer an excuse once the
+// node has acknowledged provingWrites writes since the client left, each begun at least provingGap
+// after the previous one ended. Putting items back takes only one such write.
 const provingWrites, provingGap = 15, int64(100 * time.Millisecond)
 
-// departures checks that clients which leave neither double an item nor lose one.
+// departures checks that no item is duplicated or lost when a client disconnects during its pops.
 func (r *Report) departures(h *history.History) {
 	writes := loggedWrites(h)
 	for i := range h.Departures {

@@ -18,7 +18,8 @@ func (d *deed) leases() []history.Item {
 	return nil
 }
 
-// valuesByID returns the values of a stack's leases and delayed items, as far as responses show.
+// valuesByID returns the values of a stack's leases and of its delayed items, each by ID, as far as
+// the responses show them.
 func valuesByID(stack string, deeds []deed) (leased, delayed map[uint64]string) {
 	leased, delayed = map[uint64]string{}, map[uint64]string{}
 	for _, d := range deeds {
@@ -42,12 +43,12 @@ func valuesByID(stack string, deeds []deed) (leased, delayed map[uint64]string) 
 	return leased, delayed
 }
 
-// removals returns the values that were popped, acknowledged or cancelled, and how many others may
-// be missing from the last read of a stack.
+// removals returns the values that were popped, acknowledged or cancelled. excused is the number of
+// further values that may be missing from the last read of the stack.
 func removals(stack string, deeds []deed) (removed []string, excused int) {
 	leased, delayed := valuesByID(stack, deeds)
-	hidden := len(leased) // may still be reserved or delayed
-	unknown := 0          // of those, may have been acknowledged or cancelled
+	hidden := len(leased) // values that may still be reserved or delayed
+	unknown := 0          // hidden values that may have been acknowledged or cancelled
 	remove := func(values map[uint64]string, id uint64) {
 		if value, known := values[id]; known {
 			removed, hidden = append(removed, value), hidden-1

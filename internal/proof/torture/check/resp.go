@@ -12,11 +12,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// A client of the Redis protocol sees less of a reply than one of HTTP: no revision, no log index,
-// and no size after a pop. The commands of its pipeline take effect in order.
+// A Redis client sees less of a reply than an HTTP client does: no revision, no log index, and no
+// size after a pop. The commands of its pipeline take effect in order.
 
-// encodeRESP returns the command that a request over the Redis protocol stands for. Even a read is
-// wrapped in a dispatch.Exec. It leaves out the steps on collections. held selects the branch.
+// encodeRESP encodes a request of the Redis protocol as a command for the model. Even a read is
+// wrapped in a dispatch.Exec. It leaves out the steps on collections. For a transaction, held
+// selects the branch: Then if it is true, and otherwise Else.
 func encodeRESP(op *history.Op, held bool) []byte {
 	var exec dispatch.Exec
 	for _, step := range stepsRESP(op, held) {
@@ -48,7 +49,7 @@ func argumentRESP(s *history.Step) any {
 	return argument(s.Do, &s.Args)
 }
 
-// stepRESP is things.step for a request over the Redis protocol.
+// stepRESP is like things.step, for a request over the Redis protocol.
 func (t things) stepRESP(r *request) (ok bool, next things) {
 	s, ctx := model.StoreOf(maps.All(t)), r.context
 	held, encoded := conditionsHold(s, r), r.encoded
@@ -91,13 +92,14 @@ func conditionsHold(s *model.Store, r *request) bool {
 		decoded(s.Apply(&ctx, encode(history.Txn, &conditions)).Reply).Txn.Held
 }
 
-// position is the last command of a client's latest pipeline that has taken effect.
+// position identifies the last command that has taken effect in a client's latest pipeline, by the
+// pipeline's call time and the command's number.
 type position struct {
 	call   int64
 	number int
 }
 
-// pipelineOf returns the name under which things has the position of an operation's client.
+// pipelineOf returns the key under which a things map stores the position of op's client.
 func pipelineOf(op *history.Op) string { return "\x00" + strconv.Itoa(op.Client) }
 
 // inOrder reports whether no later command of an operation's pipeline has taken effect.
@@ -106,7 +108,7 @@ func (t things) inOrder(op *history.Op) bool {
 	return op.Position == 0 || last.call != op.CallNs || last.number < op.Position
 }
 
-// resultRESP returns what a client sees of the reply to a step.
+// resultRESP converts the model's encoded reply to a step into the result that a Redis client sees.
 func resultRESP(do string, encoded []byte) history.Result {
 	r := decoded(encoded)
 	switch takes := do == history.Pop || do == history.Top || do == history.Move; {

@@ -11,18 +11,20 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// undelivered is what a Redis pop without a reply has taken. Its node may put that back once, at
-// any later time, or never: the reply may have been written. A deletion does not end that, because
-// the store may forget it.
+// undelivered holds the items that a Redis pop has taken, if its client got no reply. The node may
+// put them back once, at any later time. It may also never do so, because it may have written the
+// reply. The items can return even after their key was deleted, because the store may forget the
+// deletion.
 type undelivered struct {
 	from   string
 	values []string // of a stack, the top last; or a member and its score
 	sorted bool
-	items  []model.Item // like values; nil unless they return with their jobs
+	items  []model.Item // the same as values; nil unless they return with their jobs
 }
 
-// noteUndelivered records the result of a request without a reply, if that is a pop outside MULTI,
-// scripts and ONCE. It changes t, the state after the request, which is not shared yet.
+// noteUndelivered records the items that r has taken, if r is a pop outside MULTI, scripts and
+// ONCE. r is a request that got no reply. It changes t, the state after the request, which must not
+// be shared yet.
 func (t things) noteUndelivered(before things, r *request, results []history.Result) {
 	op := r.op
 	if op.Op != history.Pop && op.Op != history.ZPopMin || op.Key != "" ||
@@ -43,7 +45,8 @@ func (t things) noteUndelivered(before things, r *request, results []history.Res
 	t["\x01"+strconv.FormatUint(r.context.Op, 10)] = u
 }
 
-// returned returns a state for each undelivered pop of a name, in which its items are back.
+// returned returns one state for each undelivered pop from the given name. In that state, the pop's
+// items have been put back.
 func (t things) returned(name string, ctx statemachine.Context) (all []things) {
 	for key, thing := range t {
 		if u, ok := thing.(*undelivered); ok && u.from == name {

@@ -10,8 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// states is the set of all that a part may be, given the responses so far. Delays and leases that
-// end in an unknown order can make it large, so it finds duplicates by their hashes.
+// states is the set of all states that a part may be in, given the responses so far. Delays and
+// leases that end in an unknown order can make the set large, so it finds duplicates by their
+// hashes.
 type states struct {
 	all    []things
 	byHash map[uint64][]things
@@ -32,9 +33,11 @@ func (s *states) add(all ...things) {
 	}
 }
 
-// after returns the states after a request: none if its response cannot be explained, or if ctx
-// ends. Before it, the TTLs, leases and delays that can be over by its response may have ended, in
-// any order, or not. Likewise, undelivered items may have been put back.
+// after returns the possible states after a request. The set is empty if no state explains the
+// response, or if ctx ends.
+//
+// Before the request, each TTL, lease and delay that can be over by the time of the response may or
+// may not have ended, in any order. Likewise, undelivered items may have been put back.
 func (s *states) after(ctx context.Context, r *request) *states {
 	before, after := newStates(s.all...), newStates()
 	for i := 0; i < len(before.all); i++ {
@@ -72,8 +75,9 @@ func (s *states) String() string {
 	return "{" + strings.Join(slices.Compact(all), ", ") + "}"
 }
 
-// dropUnobserved clears the details that no response of a history shows, so that they do not
-// multiply the states. It writes only to stacks that are not in a set yet.
+// dropUnobserved clears the details that no response in a request history shows, so that they do
+// not multiply the states. It writes only fields that are not clear yet, and so never writes to a
+// stack that is already shared by a set of states.
 func (t things) dropUnobserved() {
 	drop := func(i *model.Item, keptError string) {
 		job := keyspace.Job{ID: min(i.Job.ID, unknownOp), Error: keptError}
@@ -105,7 +109,8 @@ func (t things) dropUnobserved() {
 	}
 }
 
-// hash covers the number of names, and where the items of the stacks are.
+// hash returns a hash of the number of names, and of the stacks' items and leases with their
+// places. Equal states have equal hashes.
 func (t things) hash() (sum uint64) {
 	for _, thing := range t {
 		hash := uint64(1)

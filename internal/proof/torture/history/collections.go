@@ -2,9 +2,9 @@ package history
 
 import "fmt"
 
-// The operations on hashes, sets, sorted sets and streams. Only the Redis protocol has them. Each
-// has Args.Collection and Args.Database, and its Result.Values are all strings and numbers of the
-// reply, in order.
+// The operations on collections: hashes, sets, sorted sets and streams. Only the Redis protocol has
+// them. Each operation sets Args.Collection and Args.Database. Its Result.Values holds all the
+// strings and numbers in the reply, in order.
 const (
 	HIncrBy  = "hincrby" // adds By to the field Value
 	HDel     = "hdel"
@@ -29,7 +29,8 @@ func OnCollection(operation string) bool {
 	return false
 }
 
-// wrongCollection is Args.wrong for an operation that is, or claims to be, on a collection.
+// wrongCollection returns what is invalid in the arguments, or "". Args.wrong calls it if the
+// operation works on collections, or if the arguments name a collection or a database.
 func (a *Args) wrongCollection(operation string) string {
 	if !OnCollection(operation) || a.Collection == "" || a.Stack+a.Key+a.Name != "" ||
 		a.Stacks != nil || a.If != nil || a.Then != nil || a.Else != nil {

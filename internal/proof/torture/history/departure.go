@@ -2,14 +2,15 @@ package history
 
 import "slices"
 
-// Departure is the whole life of a list, set or sorted set. It gets its items in one command, a
-// client sends pops and leaves, and the run reads the rest after the last fault. An item of a
-// sorted set is MEMBER=SCORE.
+// Departure records a client that disconnects during its pops, on a list, set or sorted set that is
+// used for nothing else. One command adds the items. The client sends its pops and disconnects.
+// After the last fault, the run reads the items that remain. An item of a sorted set is written as
+// MEMBER=SCORE.
 type Departure struct {
 	Type  string   `json:"type"` // "departure"
 	Name  string   `json:"name"`
 	Items []string `json:"items"`
-	Added bool     `json:"added,omitempty"` // the items were acknowledged
+	Added bool     `json:"added,omitempty"` // the command that adds Items was acknowledged
 
 	Commands []string `json:"commands"` // sent in one write
 	Node     int      `json:"node"`
@@ -21,7 +22,8 @@ type Departure struct {
 	Unanswered int `json:"unanswered,omitempty"`
 	// Unread is true if the client did not read to the end, so further replies may have been written.
 	Unread bool `json:"unread,omitempty"`
-	// KilledNs is when the process that got the pops was killed, or timed out in its stop; or 0.
+	// KilledNs is the time at which the node's process that received the pops was killed, or timed out
+	// while stopping. It is 0 if neither happened.
 	KilledNs int64 `json:"killed_ns,omitempty"`
 
 	Stored []string `json:"stored,omitempty"`
