@@ -114,10 +114,11 @@ func (r *replyRecorder) Write(p []byte) (int, error) {
 	return r.ResponseWriter.Write(p)
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the wrapped writer, so that http.ResponseController can reach it.
 func (r *replyRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// Skip exempts a route, such as "GET /a/{name}", that a test has added and openapi.json lacks.
+// Skip exempts a route, such as "GET /a/{name}", from the check. Use it for a route that a test has
+// added, and that openapi.json therefore lacks.
 func (c *Contract) Skip(route string) {
 	_, path, _ := strings.Cut(route, " ")
 	c.Mu.Lock()

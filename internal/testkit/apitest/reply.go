@@ -26,7 +26,8 @@ func (a Reply) Want(t testing.TB, status int, body string) {
 	}
 }
 
-// WantProblem checks an error: its status, code and outcome, and that nothing is missing.
+// WantProblem checks that the reply is an error with the given status, code and outcome, and that
+// it has all required fields and headers. It returns the decoded body.
 func (a Reply) WantProblem(t testing.TB, status int, code, outcome string) Problem {
 	t.Helper()
 	var p Problem

@@ -18,8 +18,8 @@ import (
 // KeyHeader is the name of the header that carries an idempotency key.
 const KeyHeader = "Idempotency-Key"
 
-// Call sends a request. Headers come in pairs; Host is the request's own field. A body of nil
-// sends none.
+// Call sends a request, and returns the reply. headers alternates names and values; the name "Host"
+// sets the request's Host field. If body is nil, the request has no body.
 func (f *Server) Call(method, path string, body []byte, headers ...string) Reply {
 	f.T.Helper()
 	var r io.Reader
@@ -49,7 +49,7 @@ func (f *Server) Call(method, path string, body []byte, headers ...string) Reply
 	return Reply{Status: resp.StatusCode, Header: resp.Header, Body: string(got)}
 }
 
-// JSON sends a body typed as JSON.
+// JSON is like Call, with the content type application/json.
 func (f *Server) JSON(method, path, body string, headers ...string) Reply {
 	f.T.Helper()
 	return f.Call(method, path, []byte(body), append(headers, "Content-Type", "application/json")...)
@@ -95,7 +95,7 @@ func (f *Server) send(request string, last bool) Reply {
 // CreateStack creates an empty stack.
 func (f *Server) CreateStack(name string) { f.Call(http.MethodPut, "/v1/stacks/"+name, nil) }
 
-// Reserve reserves a value of a stack, and returns the number of its lease as text.
+// Reserve reserves a value of a stack, and returns the lease's number as a string.
 func (f *Server) Reserve(stack string) string {
 	f.T.Helper()
 	var reply struct{ Lease uint64 }
@@ -106,8 +106,8 @@ func (f *Server) Reserve(stack string) string {
 	return strconv.FormatUint(reply.Lease, 10)
 }
 
-// Refusing returns a change for webtest.Service.With that makes the node refuse requests with a
-// code.
+// Refusing returns a function for webtest.Service.With that makes the node refuse requests with the
+// given code.
 func Refusing(code api.Code) func(*webtest.Service) {
 	return func(s *webtest.Service) { s.Refuse = code }
 }

@@ -29,7 +29,7 @@ type Server struct {
 	Log      *warningtest.Log
 	Client   *http.Client
 
-	Descriptors atomic.Int64 // the process's limit, as the connection budget sees it
+	Descriptors atomic.Int64 // the limit on file descriptors that the connection budget uses
 }
 
 // Application is the application that the tests run.
@@ -42,7 +42,7 @@ func Start(t *testing.T, hosts ...string) *Server {
 	return StartWith(t, gateway.Config{}, hosts...)
 }
 
-// StartWith is Start with a configuration for the gateway.
+// StartWith is like Start, with a configuration for the gateway.
 func StartWith(t *testing.T, c gateway.Config, hosts ...string) *Server {
 	t.Helper()
 	f := &Server{T: t, Service: webtest.New(), Log: &warningtest.Log{}, Peers: NewPeers()}
@@ -80,7 +80,8 @@ func StartWith(t *testing.T, c gateway.Config, hosts ...string) *Server {
 	return f
 }
 
-// Handle adds a route, whose call is a write.
+// Handle adds a route whose operation counts as a write, and exempts it from the check against
+// openapi.json.
 func (f *Server) Handle(route string, h web.Handler) {
 	f.Contract.Skip(route)
 	f.API.Handle(route, &operation.Description{}, h)

@@ -22,7 +22,8 @@ func (f *Server) RequireTokens(grants ...auth.Grant) {
 	f.API.Gateway().SetTokens(tokens, true)
 }
 
-// As returns the header that authenticates a token of RequireTokens, followed by more headers.
+// As returns the Authorization header for the grant of RequireTokens with that name, followed by
+// more, in the form that Call takes.
 func As(name string, more ...string) []string {
 	return append([]string{"Authorization", "Bearer secret-" + name}, more...)
 }

@@ -22,16 +22,18 @@ var (
 
 const (
 	statements = 24
-	maxDepth   = 5 // below it, a rule expands to its first alternative
-	epilogue   = "return table.concat(lines, '\\n')"
+	// From maxDepth on, a rule expands to its first alternative, unless the random choice names no
+	// further rule.
+	maxDepth = 5
+	epilogue = "return table.concat(lines, '\\n')"
 )
 
 // Program returns a program whose result is the same in drystone and in redis-server 7.0.
 func Program(seed uint64) string { return generate(seed, "@statement") }
 
-// Unrestricted returns a program that also observes what Lua leaves open: the order of pairs, the
-// names of tables, unseeded random numbers, and every bit of floating-point results. Its result
-// must be the same on all nodes.
+// Unrestricted returns a program that also observes behaviour that Lua does not specify: the order
+// of pairs, the names of tables, unseeded random numbers, and every bit of floating-point results.
+// Its result must be the same on all nodes.
 func Unrestricted(seed uint64) string { return generate(seed, "@unspecified @statement") }
 
 // Snippet returns a program that runs the body of a function, and returns its results or its error
@@ -66,7 +68,8 @@ type generator struct {
 	out    strings.Builder
 }
 
-// expand writes a template, with an alternative of each rule that it names.
+// expand writes a template to g.out. It replaces each @rule with one of that rule's alternatives,
+// which it expands in turn.
 func (g *generator) expand(template string, depth int) {
 	for {
 		literal, rest, found := strings.Cut(template, "@")

@@ -1,7 +1,8 @@
 // Package oldcluster creates clusters at an older cluster version, without an older release.
 //
-// --hold-upgrades keeps a new cluster at api.PreviousVersion, which rises with each release. A test
-// of one particular version first calls Found, and then starts its node with that flag.
+// The flag --hold-upgrades alone keeps a new cluster at api.PreviousVersion, which rises with each
+// release. So a test that needs one particular version first calls Found, and then starts its node
+// with that flag.
 package oldcluster
 
 import (
@@ -14,8 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
-// Found writes into dir the data directory of node 1, the only member of an empty cluster at a
-// cluster version. The store and any service can start on it.
+// Found creates an empty cluster at the given cluster version. It writes the data directory of its
+// only member, node 1, into dir. The store or any service can then start on that directory.
 func Found(tb testing.TB, dir, peer string, version uint64) {
 	tb.Helper()
 	n, err := node.Open(node.Config{

@@ -64,7 +64,7 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Listener accepts the connections that it is offered.
+// Listener is a net.Listener whose Accept returns the connections that are passed to Offer.
 type Listener struct {
 	address net.Addr
 	conns   chan net.Conn
@@ -76,7 +76,8 @@ func NewListener(address net.Addr) *Listener {
 	return &Listener{address: address, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-// Offer waits until Accept has taken conn. After an error, conn is closed.
+// Offer passes conn to Accept, and waits until Accept has taken it. If the listener is closed or
+// ctx ends first, Offer closes conn and returns an error.
 func (l *Listener) Offer(ctx context.Context, conn net.Conn) error {
 	err := net.ErrClosed
 	select {

@@ -45,7 +45,8 @@ func Eventually(t testing.TB, condition string, done func() bool, options ...Opt
 	}
 }
 
-// Succeeds is Eventually for a function that returns an error. A timeout reports the last error.
+// Succeeds is like Eventually, but calls try until it returns nil. A timeout reports the last
+// error.
 func Succeeds(t testing.TB, condition string, try func() error, options ...Option) {
 	t.Helper()
 	var err error

@@ -29,7 +29,8 @@ func repositoryRoot(tb testing.TB) string {
 	return root
 }
 
-// NeedsCommit leaves the test out, as [slow.Lacks] does, unless this clone has a commit.
+// NeedsCommit skips the test, or in CI fails it, unless this git clone has the given commit. See
+// [slow.Lacks].
 func NeedsCommit(tb testing.TB, commit string) {
 	tb.Helper()
 	if remedy := checkCommit(repositoryRoot(tb), commit); remedy != "" {
@@ -37,7 +38,8 @@ func NeedsCommit(tb testing.TB, commit string) {
 	}
 }
 
-// checkCommit returns "" if the clone at root has a commit, and otherwise how a user can get it.
+// checkCommit returns "" if the clone at root has the given commit. Otherwise it returns advice on
+// how a user can get the commit.
 func checkCommit(root, commit string) (remedy string) {
 	if _, err := os.Stat(filepath.Join(root, ".git")); err != nil {
 		return "run the tests in a git clone"
@@ -67,8 +69,8 @@ func extractSource(root, commit, dir string) error {
 	return extractTar(bytes.NewReader(archive), dir)
 }
 
-// runGit returns the output of a git command. It names the repository, because git would otherwise
-// search the parent directories, or use the GIT_DIR of a hook.
+// runGit runs a git command in root, and returns its output. It passes --git-dir, because git would
+// otherwise search the parent directories, or use the GIT_DIR of a hook.
 func runGit(root string, args ...string) ([]byte, error) {
 	command := exec.Command("git", append([]string{"-C", root, "--git-dir=.git"}, args...)...)
 	var stderr strings.Builder

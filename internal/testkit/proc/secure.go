@@ -11,10 +11,11 @@ import (
 	"testing"
 )
 
-// Certs is a directory from `drystone cert init`, and what a client needs to use it.
+// Certs is a directory that `drystone cert init` has written, with the token and the TLS
+// configuration that a client needs.
 type Certs struct {
 	Dir   string
-	Token string // of the role admin
+	Token string // has the role admin
 	TLS   *tls.Config
 }
 
@@ -34,8 +35,8 @@ func NewCerts(tb testing.TB) Certs {
 	return Certs{dir, strings.TrimSpace(string(token)), &tls.Config{RootCAs: roots}}
 }
 
-// Secure makes URL return https, and the node's methods call it with TLS and a token. It does not
-// change the node's flags: pass --certs to Start.
+// Secure makes URL return an https address, and makes n's methods use TLS and the token in their
+// requests. It does not change the node's flags: pass --certs to Start.
 func (n *Node) Secure(config *tls.Config, token string) {
 	n.secure = &http.Client{
 		Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true},

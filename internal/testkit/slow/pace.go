@@ -39,8 +39,9 @@ func SerializeBubbles() {
 	}
 }
 
-// CollectLess trades memory for time in a package whose tests compute much on a small heap. Call it
-// in TestMain. It does nothing in a run of benchmarks, whose results it would flatter.
+// CollectLess makes the garbage collector run less often, which speeds up tests that compute much
+// on a small heap. Call it in TestMain. It does nothing in a run of benchmarks, because it would
+// make their results look too good.
 func CollectLess() {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() == "" {
@@ -48,8 +49,8 @@ func CollectLess() {
 	}
 }
 
-// Rounds returns how many seeds or inputs a test tries: all in CI and when slow tests are asked
-// for, and otherwise a few.
+// Rounds returns how many seeds or inputs a test should try. It returns all in CI and when slow
+// tests are requested, and otherwise few.
 func Rounds[N int | int64 | uint64](few, all N) N {
 	if isComplete() || isAsked() {
 		return all

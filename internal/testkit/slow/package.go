@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// sampleName is the only test that runs in a slow package that is not asked for.
+// sampleName is the only test that runs in a slow package, unless slow tests are requested.
 const sampleName = "TestSample"
 
 // isSampling is true if [Sample] has set the flag -short, and the user has not.
@@ -32,11 +32,13 @@ func (p slowPackage) Run() int {
 	return p.m.Run()
 }
 
-// Sample runs some tests of a slow package that is not asked for, as with the flag -short. With
-// that flag, it runs none.
+// Sample runs the given tests of a slow package as if the flag -short were set, so that a run
+// without slow tests still covers some of the package. It runs none of them if slow tests are
+// requested, or if the user has set -short.
 //
-// Every slow package needs the call, even without tests. Go's cache of results depends only on the
-// variables that a test reads, and not on those that TestMain reads.
+// Every slow package must call Sample, even with no tests to run, so that a test reads TEST_SLOW.
+// Go's cache of test results depends only on the environment variables that a test reads, and not
+// on the variables that TestMain reads.
 func Sample(t *testing.T, tests ...func(*testing.T)) {
 	if isAsked() {
 		return

@@ -60,7 +60,8 @@ func InProcess(handler http.Handler, token string, log *Log) Node {
 }
 
 // Expect waits until the node's log, metrics and status show a warning of a kind, and returns its
-// message. The log must show it once, without the prompt of a request. Write the kind as warning.X.
+// message. The node must log the warning exactly once, and before Expect sends it any request.
+// Write the argument kind as warning.X, so that the test in package tidy finds the call.
 func Expect(t testing.TB, kind warning.Kind, n Node) (message string) {
 	t.Helper()
 	line := regexp.MustCompile(`warning(=|":")` + string(kind) + `\b`)

@@ -4,8 +4,9 @@
 //
 //	changed COMMIT
 //
-// A test counts as changed if its own text has, or that of a declaration in the package's test
-// files that it uses, directly or through others. Comments do not count.
+// A test counts as changed if its own source has changed. It also counts if it uses a changed
+// declaration of the package's test files, directly or through other declarations. Comments do not
+// count.
 package main
 
 import (
@@ -122,7 +123,8 @@ func readCurrent(dir string) (declarations, error) {
 	return all, nil
 }
 
-// declarations are those of a package's test files, by name. Methods with one name count as one.
+// declarations holds the top-level declarations of a package's test files, by name. Methods that
+// share a name count as one declaration.
 type declarations map[string]declaration
 
 type declaration struct {
@@ -178,7 +180,8 @@ func findChangedTests(before, after declarations) (tests []string) {
 	return tests
 }
 
-// hasChanged reports whether a declaration has changed, or one that it uses and is not yet visited.
+// hasChanged reports whether the named declaration has changed, or any declaration that it uses. It
+// skips the names in visited, and adds each name that it examines.
 func hasChanged(name string, before, after declarations, visited map[string]bool) bool {
 	d, isDeclared := after[name]
 	if !isDeclared || visited[name] {

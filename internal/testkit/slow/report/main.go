@@ -1,10 +1,11 @@
-// Command report runs `go test -json`, and prints about what `go test` prints without -v: a line
-// for each package, and the output of the tests that did not pass. It appends the duration of each
-// test to DIR/durations, and each test that was left out to DIR/notes. suite.sh lists both.
+// Command report runs `go test -json`, and prints roughly the output of `go test` without -v: a
+// line for each package, and the output of the tests that did not pass. It appends the duration of
+// each test to DIR/durations, and each test that was left out to DIR/notes. suite.sh lists both.
 //
 //	report DIR go test -json -exec 'report -exec' ./...
 //
-// With -exec it runs a test binary, so that the line of its package has the CPU time too.
+// With -exec, report instead runs one test binary and prints its CPU time, which then appears in
+// the line of that package.
 package main
 
 import (
@@ -43,8 +44,9 @@ func main() {
 // cpuPrefix begins the line that measure adds to the output of a package.
 const cpuPrefix = "CPU "
 
-// measure runs a test binary, and prints the CPU time of it and of the processes that it has waited
-// for. GOGC is meant for the compiler, and does not reach the tests.
+// measure runs a test binary, and prints its CPU time, including that of the child processes that
+// it has waited for. It removes GOGC from the binary's environment, because suite.sh sets that
+// variable for the compiler.
 func measure(command []string, out io.Writer) error {
 	test := exec.Command(command[0], command[1:]...)
 	test.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
@@ -59,7 +61,8 @@ func measure(command []string, out io.Writer) error {
 	return err
 }
 
-// run returns an error if the command fails, whatever it has printed.
+// run runs the command, and summarizes its output. It returns an error if the command fails,
+// whatever the command has printed.
 func run(dir string, command []string) error {
 	const appending = os.O_WRONLY | os.O_APPEND | os.O_CREATE
 	durations, err := os.OpenFile(filepath.Join(dir, "durations"), appending, 0o600)
@@ -89,14 +92,18 @@ func run(dir string, command []string) error {
 type event struct {
 	Action, Package, Test, Output string
 
-	Elapsed float64 // seconds, without parallel subtests and without the wait for a turn
+	// Elapsed is in seconds. It excludes parallel subtests, and the time that a parallel test waits to
+	// start.
+	Elapsed float64
 }
 
 // summarize reads events to their end. It writes a line to durations for each test and subtest, and
 // to notes for each that was left out: the reason, a tab, and the name.
 func summarize(events io.Reader, out, durations, notes io.Writer) {
 	pending := map[string][]event{} // by package: the output of the tests that have not ended
-	failed := map[string][]event{}  // by package: the output of failures, which a later pass keeps
+	// failed holds the output of failed tests, by package. It is kept even if the test passes in a
+	// later run.
+	failed := map[string][]event{}
 	lines := bufio.NewReader(events)
 	for {
 		line, err := lines.ReadBytes('\n')
@@ -182,14 +189,14 @@ func printPackage(out io.Writer, action string, output []event) {
 	}
 }
 
-// screenLines is about as much of the end of an output as a reader sees at once.
+// screenLines is roughly the number of lines that a terminal shows at once.
 const screenLines = 24
 
 // messageStart matches the first line of a message of t.Error, t.Fatal or t.Log.
 var messageStart = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
 
-// repeatMessages prints the first lines of the last messages. The logs of a test's nodes follow the
-// cause of its failure, and push it off the screen.
+// repeatMessages prints the first line of each of the last messages again. In a failed test, the
+// nodes' logs follow the message with the cause, and push it off the screen.
 func repeatMessages(out io.Writer, output []event) {
 	var messages []string
 	for _, e := range output {
