@@ -71,7 +71,7 @@ func GetKey(t *testing.T, n *proc.Node, key string) (int, string, http.Header) {
 	return Retry(t, func() (int, string, http.Header) { return Get(Route(n, "kv", key)) })
 }
 
-// Items returns a whole stack from the top.
+// Items returns all values of a stack, from the top down, or nil if the stack does not exist.
 func Items(t *testing.T, url, stack string) (all []string) {
 	t.Helper()
 	for {
@@ -112,8 +112,8 @@ func PushNumbered(t *testing.T, node, session string, seq int) (status int, body
 	return status, body
 }
 
-// Fill pushes a total of bytes in values of size each. Eight clients push concurrently, to the
-// stacks STACK-0 to STACK-7.
+// Fill pushes values until their total size is about bytes. The parameter each is the approximate
+// size of one value. Eight clients push concurrently, to the stacks STACK-0 to STACK-7.
 func Fill(t *testing.T, url, stack string, bytes, each int) {
 	t.Helper()
 	const clients = 8

@@ -34,7 +34,8 @@ func WantExit(t *testing.T, want int, args ...string) string {
 	return out
 }
 
-// BuildWith builds a drystone in which one source file is replaced by another.
+// BuildWith builds a drystone binary in which the source file replacement takes the place of file,
+// and returns the binary's path.
 func BuildWith(t *testing.T, file, replacement string) string {
 	t.Helper()
 	dir := t.TempDir()

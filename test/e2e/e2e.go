@@ -23,8 +23,8 @@ var (
 	Quiet = flag.Bool("quiet", false, "the machine is idle: use the default timeouts")
 )
 
-// Main is the TestMain of each topic's package. It applies the common flags, runs the tests, and
-// exits.
+// Main implements TestMain for each of the four test packages. It applies the common flags, runs
+// the tests, and exits.
 func Main(m *testing.M) {
 	flag.Parse()
 	if *engine != "" {

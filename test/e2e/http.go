@@ -70,7 +70,7 @@ func KeyedPost(url, key, body string) *http.Request {
 // the status is 0 and the body is the error message.
 func Send(req *http.Request) (int, string, http.Header) { return SendWith(HTTPClient, req) }
 
-// SendWith is Send with the given client.
+// SendWith is like Send, with the given client.
 func SendWith(client *http.Client, req *http.Request) (int, string, http.Header) {
 	reply, err := client.Do(req)
 	if err != nil {
@@ -98,7 +98,8 @@ func Retry(t *testing.T, call func() (int, string, http.Header)) (
 }
 
 // RetryUntilOK retries a request until its status is 200, and returns the body. It calls request
-// for each attempt, and may run in any goroutine.
+// for each attempt, and may run in any goroutine. After a minute, or on any other status below 500
+// except 429, it marks the test as failed and returns "{}".
 func RetryUntilOK(t *testing.T, web *http.Client, request func() *http.Request) string {
 	limit := time.Now().Add(time.Minute)
 	for {
@@ -116,7 +117,8 @@ func RetryUntilOK(t *testing.T, web *http.Client, request func() *http.Request) 
 	}
 }
 
-// CallJSON sends JSON under an idempotency key, until the outcome is known.
+// CallJSON sends a JSON body with an idempotency key, and retries until it gets a reply whose
+// status is not 5xx.
 func CallJSON(t *testing.T, method, url, key, body string) (int, string, http.Header) {
 	t.Helper()
 	return Retry(t, func() (int, string, http.Header) {
@@ -127,7 +129,8 @@ func CallJSON(t *testing.T, method, url, key, body string) (int, string, http.He
 	})
 }
 
-// MustCall is CallJSON for a request that must succeed.
+// MustCall is like CallJSON, but fails the test unless the status is 2xx. It returns the reply's
+// body and headers.
 func MustCall(t *testing.T, method, url, key, body string) (string, http.Header) {
 	t.Helper()
 	status, reply, header := CallJSON(t, method, url, key, body)

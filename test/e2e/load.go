@@ -79,8 +79,9 @@ func (l *Load) client(t *testing.T, c int) {
 	}
 }
 
-// Verify reads the stack and checks that every acknowledged value is there once, and that every
-// value there was sent.
+// Verify reads the stack, and checks that it has every acknowledged value, no value twice, and no
+// more values than the clients could push. Unless the load was stopped, all pushes must have been
+// acknowledged.
 func (l *Load) Verify(t *testing.T, url string) {
 	t.Helper()
 	count := map[string]int{}

@@ -42,7 +42,8 @@ func KillAll(c *proc.Cluster) {
 	}
 }
 
-// RestartAs stops a node if it runs, and starts a binary in its directory.
+// RestartAs stops a node if it is running, starts it again with the given binary on the same data
+// directory, and waits until it is ready.
 func RestartAs(n *proc.Node, binary string, flags ...string) {
 	if n.Running() {
 		n.Stop()

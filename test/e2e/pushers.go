@@ -12,12 +12,12 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// Pushers push unique values to the stack "secure". A push that fails fails the test.
+// Pushers push unique values to the stack "secure". If a push returns an error, the test fails.
 type Pushers struct {
 	t       *testing.T
 	stopped atomic.Bool
 	running sync.WaitGroup
-	counts  []*atomic.Int64 // of each pusher's acknowledged values
+	counts  []*atomic.Int64 // the number of acknowledged values, by pusher
 }
 
 // Add starts a goroutine that calls push with one new value after another.

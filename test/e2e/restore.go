@@ -14,8 +14,9 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// AwaitWrite waits until a node's subfolder has a write, such as "push jobs". It returns the
-// subfolder, and the fields of the lines of inspect --writes up to that write.
+// AwaitWrite waits until a node's subfolder of the backup folder contains a write, such as "push
+// jobs". It returns the subfolder, and the output of `inspect --writes` up to that write, with each
+// line split into fields.
 func AwaitWrite(t *testing.T, folder string, node uint64, write string) (string, [][]string) {
 	t.Helper()
 	var found []string
@@ -36,7 +37,8 @@ func AwaitWrite(t *testing.T, folder string, node uint64, write string) (string,
 	return found[0], lines
 }
 
-// WithRestored restores a source into node 1 of a new cluster, and runs check against that.
+// WithRestored runs `drystone restore` with the arguments in source for node 1 of a new cluster. It
+// starts the cluster, calls check with the URL of the last node, and then kills the nodes.
 func WithRestored(t *testing.T, o proc.Options, source []string, check func(url string)) {
 	t.Helper()
 	c := proc.New(t, o)
@@ -51,7 +53,7 @@ func WithRestored(t *testing.T, o proc.Options, source []string, check func(url 
 	}
 }
 
-// Survivor is the report of recover --json on the directory of a surviving node.
+// Survivor is the output of `drystone recover --json` for the directory of a surviving node.
 type Survivor struct {
 	Cluster     string `json:"cluster_id"`
 	Node        uint64 `json:"node_id"`
@@ -72,7 +74,7 @@ func RecoverDir(t *testing.T, dir string) (s Survivor) {
 	return s
 }
 
-// RestoreDir writes a restored directory from the directory of a stopped node.
+// RestoreDir restores the data of a stopped node's directory, from, into the new data directory to.
 func RestoreDir(t *testing.T, from, to string) {
 	t.Helper()
 	s, release, err := recovery.Open(from)

@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// PeerTLSConfig returns the TLS configuration of a node with the CA in dir. It trusts every server.
+// PeerTLSConfig returns the TLS configuration with which a node dials its peers, using the CA in
+// dir. It does not verify the server.
 func PeerTLSConfig(t *testing.T, dir string) *tls.Config {
 	k, err := certs.Open(certs.Config{Files: certs.Files{Dir: dir}})
 	if err != nil {

@@ -7,21 +7,24 @@ import (
 	"path"
 )
 
-// A change of package raft recompiles most of the program, which takes longer than to find most
-// mutants. So a hunt builds each program once, with all mutants, and this variable selects one.
+// selector is the environment variable that selects a mutant at run time. A change to package raft
+// recompiles most of a program, which takes longer than finding most mutants does. So a hunt builds
+// each program only once, as a combined program that contains all mutants.
 const selector = "MUTANT"
 
-// selecting returns a command that runs a combined program with a mutant, or for "" with none.
+// selecting makes c run a combined program with the mutant id, or with no mutant if id is "". It
+// returns c.
 func selecting(id string, c *exec.Cmd) *exec.Cmd {
 	c.Env = append(os.Environ(), selector+"="+id)
 	return c
 }
 
-// withAll is like with, for a combined program. A mutated function begins with a branch to each of
-// its mutated bodies. The fields that a mutant adds to a struct are always there.
+// withAll is like tree.with, but returns the changed files of a combined program. Each mutated
+// function begins with one branch for each of its mutants, which runs the mutated body. The fields
+// that a mutant adds to a struct are always present.
 func (t *tree) withAll(mutants []mutant) (map[string]string, error) {
 	var all []change
-	switches := map[string]string{} // their declarations, by directory
+	switches := map[string]string{} // the declarations of the mutants' bool variables, by directory
 	for i := range mutants {
 		m := &mutants[i]
 		changes, err := t.changesOf(m)

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// record runs the program test/recordings, which writes the page's recordings below dir: once
-// unchanged, and once with each mutant whose ID that first run prints.
+// record runs the program test/recordings, which writes the web page's recordings below dir. It
+// runs the program once unchanged, and then once with each mutant whose ID the first run has
+// printed.
 func record(code *tree, all []mutant, temp, dir string) error {
 	run := func(overlay string, args ...string) (string, error) {
 		var stderr bytes.Buffer

@@ -8,7 +8,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// electionRounds are the pre-vote, the vote, and their replies.
+// electionRounds is the number of message rounds in an election: the pre-vote, the vote, and the
+// replies to each.
 const electionRounds = 4
 
 // beginWithLeader elects n1 before the recording begins.
@@ -32,7 +33,8 @@ func (c *cluster) push(id raft.NodeID, value string) {
 	c.drain(n)
 }
 
-// giveUp ends the client's wait for a node's replies.
+// giveUp makes the client stop waiting for a node's replies. Its pending requests get the outcome
+// unknown.
 func (c *cluster) giveUp(id raft.NodeID) {
 	n := c.node(id)
 	for _, r := range n.waiting {
@@ -61,7 +63,8 @@ func (c *cluster) expire(ids ...raft.NodeID) {
 	}
 }
 
-// heartbeat runs the clock of each leader for one heartbeat interval, and delivers what follows.
+// heartbeat runs the clock of each leader for one heartbeat interval, and delivers all resulting
+// messages.
 func (c *cluster) heartbeat() {
 	for _, n := range c.running() {
 		if n.raft.Status().Role == raft.Leader {

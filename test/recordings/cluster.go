@@ -26,7 +26,7 @@ type cluster struct {
 	cuts         [][2]raft.NodeID // from, to
 	acknowledged []string
 
-	mutated  bool // selects the captions, and nothing that the nodes do
+	mutated  bool // selects only the captions, not the nodes' behaviour
 	nowMs    int64
 	lines    []byte // the events
 	captions []caption
@@ -40,7 +40,7 @@ type node struct {
 	disk     raft.Restored
 	slowDisk bool       // no write completes before the next crash
 	stack    []string   // the state machine
-	pushed   raft.Index // the entry that changed it last
+	pushed   raft.Index // the last entry that changed stack
 	waiting  []request  // without a reply, oldest first
 	timer    events.Timer
 }
@@ -62,9 +62,9 @@ func newCluster(mutated bool) *cluster {
 	return c
 }
 
-// load discards everything that is not on the node's disk.
+// load creates the node's Raft from its disk, and discards all state that is not on the disk.
 func (n *node) load() {
-	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 63}, n.disk) // two entries never fit
+	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 63}, n.disk) // one entry for each message
 	n.raft.DeferCommit(true)
 	n.stack, n.pushed, n.waiting, n.slowDisk = nil, 0, nil, false
 }
@@ -85,7 +85,8 @@ func valueOf(e raft.Entry) string {
 	return strings.Split(string(e.Data), `"`)[1]
 }
 
-// drain fulfils the host's contract with package raft.
+// drain handles each Ready of a node, as package raft requires of its host: it sends the messages,
+// writes to the disk, and applies the entries. Then it records the node's state.
 func (c *cluster) drain(n *node) {
 	for rd, ok := n.raft.Ready(); ok; rd, ok = n.raft.Ready() {
 		c.flying = append(c.flying, rd.Send...)
@@ -116,7 +117,8 @@ func (c *cluster) apply(n *node, e raft.Entry) {
 	}
 }
 
-// deliver runs some rounds. In each, all messages that are ready travel to their receivers.
+// deliver runs at most the given number of rounds. In each round, all messages that are in flight
+// travel to their receivers.
 func (c *cluster) deliver(rounds int) {
 	for ; rounds > 0 && len(c.flying) > 0; rounds-- {
 		round := c.flying

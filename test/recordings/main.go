@@ -1,6 +1,7 @@
-// Rules makes the recordings of the page's "Break a rule". Each rule has one script of faults,
-// which runs on three nodes of package raft: unchanged, and with a mutant that breaks the rule.
-// The first run must lose no acknowledged value, and the second must lose one.
+// Command recordings makes the recordings for "Break a rule" on the web page. Each rule has one
+// script of faults, which runs twice on three nodes of package raft: unchanged, and with a mutant
+// that breaks the rule. The first run must lose no acknowledged value, and the second must lose
+// one.
 //
 // `make recordings` runs it through test/mutants, which compiles the mutants in.
 package main

@@ -20,8 +20,8 @@ type caption struct {
 	Lost         []string `json:"lost"`
 }
 
-// record runs the rule's script, checks its result, and returns the recording. Its header also has
-// the captions and the bug.
+// record runs the rule's script, checks its result, and returns the recording. The recording's
+// header includes the captions and the bug.
 func (r *rule) record(b bug) ([]byte, error) {
 	c := newCluster(b.Mutant != "")
 	r.script(c)
@@ -46,8 +46,8 @@ func (r *rule) record(b bug) ([]byte, error) {
 	return slices.Concat(header, []byte("\n"), c.lines), errors.Join(c.err, err)
 }
 
-// lost returns the acknowledged values that no running node has, although the cluster works: all
-// running nodes have applied an entry of the leader's term.
+// lost returns the acknowledged values that no running node has. It reports an error unless all
+// running nodes have applied their whole logs, including an entry of the leader's term.
 func (c *cluster) lost() []string {
 	lost := slices.Clone(c.acknowledged)
 	for _, n := range c.running() {
@@ -67,7 +67,8 @@ func (c *cluster) emit(id raft.NodeID, b events.Body) {
 	c.lines = append(events.Event{At: c.nowMs * 1000, Node: uint64(id), Of: b}.Append(c.lines), '\n')
 }
 
-// reply records a request's end. Unlike an events.Request, it has the text that the client sent.
+// reply records the end of a request. It does not use events.Request, which lacks the text that the
+// client sent.
 func (c *cluster) reply(n *node, r request, outcome string) {
 	line, err := json.Marshal(map[string]any{
 		"at": c.nowMs, "node": n.id, "kind": "request", "id": r.value, "operation": "push",
@@ -89,8 +90,8 @@ func (c *cluster) report(n *node) {
 	c.emit(n.id, s)
 }
 
-// say adds a caption to both runs, and checks that the cluster matches the picture that it is
-// written for.
+// say adds a caption to the run, with or without the mutant. picture is the state that the caption
+// describes, and say checks that it equals c.picture().
 func (c *cluster) say(picture, text string) {
 	if got := c.picture(); got != picture {
 		c.failf("the caption %.40q is written for\n\t%s, but the cluster is\n\t%s", text, picture, got)
@@ -113,7 +114,7 @@ func (c *cluster) sayBroken(picture, text string) {
 	}
 }
 
-// saySound adds a caption to the run without it.
+// saySound adds a caption to the run without the mutant.
 func (c *cluster) saySound(picture, text string) {
 	if !c.mutated {
 		c.say(picture, text)

@@ -1,7 +1,7 @@
 package main
 
-// rule is a rule of Raft, with a script that loses data without it. The page gets the exported
-// fields.
+// rule is a rule of Raft, with a script that loses data if the rule is broken. The web page gets
+// the exported fields.
 type rule struct {
 	ID       string `json:"id"`
 	Title    string `json:"title"`
