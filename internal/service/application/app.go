@@ -32,7 +32,7 @@ type App struct {
 	// TestEpoch plus the log time.
 	UnderTest bool
 	// RoundsFloats lets this release read a float64 of an earlier release into a float32. Only
-	// drystonetest.Upgrade sets it, which logs such a change instead of failing.
+	// drystonetest.Upgrade sets it, so that the test logs such a change of type instead of failing.
 	RoundsFloats bool
 
 	newState  func() any

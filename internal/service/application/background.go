@@ -50,7 +50,8 @@ func (i *Instance) reportLoop(ctx context.Context, n Node) {
 		status, _ = n.Status(ctx, 1) // the node has an ID once it has joined and applied an entry
 	}
 	Submit(ctx, n, i.App.Announcement(status.NodeID))
-	// The next start may be that of the fixed release, so the reports outlast ctx for a moment.
+	// The node may next start with a release that fixes the panic, and that release needs the reports.
+	// So reporting goes on for up to lastReportsTimeout after ctx ends.
 	reporting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {

@@ -6,8 +6,8 @@ import "io"
 const chunkBytes = 64 << 10
 
 // chunkBuffer holds a saved state in memory. A bytes.Buffer needs up to three times the size of its
-// content while it grows, and all of it until the end. A chunkBuffer needs that size once, and
-// releases each chunk when it has been read.
+// content while it grows, and keeps all its memory until the end. A chunkBuffer needs only the size
+// of its content, and releases each chunk when it has been read.
 type chunkBuffer struct{ chunks [][]byte }
 
 func (c *chunkBuffer) Write(b []byte) (int, error) {

@@ -28,16 +28,16 @@ type comparison struct {
 type comparisonStatus struct {
 	comparison
 	Took time.Duration // how long it took to hash the state
-	Slow bool          // copying the state stops the writes for long
+	Slow bool          // copying the state blocks writes for slowCopyTime or longer
 }
 
 // hashReport is the command by which a node reports the hash of its state. At identifies the
 // comparison (comparison.At). A zero hashReport starts a new comparison instead, and so does
-// compareResults. The field names
-// are persisted: do not rename them.
+// compareResults. The field names are persisted: do not rename them.
 type hashReport struct{ Node, At, Hash uint64 }
 
-// compareResults starts a comparison of only the writes and their results, from api.ExactSince on.
+// compareResults is the hashReport that starts a comparison of only the writes and their results,
+// without the state. It has that meaning from cluster version api.ExactSince on.
 var compareResults = hashReport{Hash: 1}
 
 var hashReportType, comparisonStatusType = mustType[hashReport](), mustType[comparisonStatus]()
@@ -106,9 +106,10 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		c.Hash = m.Results
 	case m.app.Hash == nil && len(ctx.Members) > 0 &&
 		m.Members.Told[ctx.Members[0]].Version != m.app.Version():
-		// The members ran another release when the comparison started, and this node is replaying it.
-		// Its types may give the same state another hash, so it computes none. App.Hash does not
-		// depend on the types, and reveals a write that this release executes differently.
+		// This node is replaying a comparison that started while the members ran another release. This
+		// release's types may give the same state another hash, so the node computes no hash. An
+		// application with App.Hash is exempt: that hash does not depend on the types, and reveals a
+		// write that this release executes differently.
 	case m.app.Hash == nil && m.app.Freeze == nil &&
 		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
 	case m.app.Hash == nil && m.app.Freeze == nil:
@@ -146,7 +147,7 @@ type stateHash struct {
 }
 
 func (s *stateHash) compute(state *exact.Frozen) {
-	defer func() { _ = recover() }() // a panic of an AppendBinary method is like its error
+	defer func() { _ = recover() }() // treat a panic in an AppendBinary method like an error
 	start := time.Now()
 	hash, err := state.Hash()
 	if err != nil {

@@ -11,9 +11,9 @@ type DetachedLog struct {
 	Stop    func()      // ends the loop
 }
 
-// NewDetachedLog returns a new DetachedLog, which logs the mistakes of its loop. Package drystone
-// sets it, so that it adds nothing to the public API.
+// NewDetachedLog returns a new DetachedLog, which logs the mistakes of its loop. It is a variable
+// that package drystone sets, so that the constructor need not be part of the public API.
 var NewDetachedLog func(log *slog.Logger) DetachedLog
 
-// ProgramState returns the part of a log's whole snapshot that the program has written.
+// ProgramState returns the part of a LogMachine's snapshot that the user's program has written.
 func ProgramState(snapshot []byte) []byte { return snapshot[resultsBytes:] }

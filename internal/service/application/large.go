@@ -9,8 +9,9 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// Writes wait while the plain maps and slices of a state are copied. So the node names a large one,
-// and does not copy it only to compare states.
+// Writes wait while the plain Go maps and slices of a state are copied. So the node's status names
+// such a collection if it has largeElements or more, and the node avoids a slow copy whose only
+// purpose is to compare states.
 const (
 	largeElements = 100_000
 
@@ -19,8 +20,9 @@ const (
 	slowCopyTime = 25 * time.Millisecond
 )
 
-// copyTime returns how long a copy of the state takes. One slow copy of a state that is not known
-// to be large may be due to a busy machine.
+// copyTime returns how long a copy of the state takes, as measured at the last checkpoint. Unless
+// the state is known to be large, it returns the shorter time of the last two checkpoints, because
+// one slow copy may be due to a busy machine.
 func (m *Machine) copyTime() time.Duration {
 	if m.instance.advice.Load() != "" {
 		return m.undo.checkpointTime
@@ -68,7 +70,8 @@ func (m *Machine) LargestPlain() (path string, elements int) {
 	return path, elements
 }
 
-// adviseOnSize puts a large plain collection into the node's status.
+// adviseOnSize sets the advice in the node's status. The advice names the state's largest plain Go
+// map or slice if that has at least largeElements, and is empty otherwise.
 func (m *Machine) adviseOnSize() {
 	advice := ""
 	if path, elements := m.LargestPlain(); elements >= largeElements {

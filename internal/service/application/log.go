@@ -23,16 +23,16 @@ type LogMachine struct {
 	Loop LogLoop
 	// IsFreeing reports whether a command adds no data. It may be nil.
 	IsFreeing func(command []byte) bool
-	// Views returns where the loop's frozen states are kept, or nil if the loop takes Entry.Save in
-	// place of Entry.Freeze. The program decides that before its loop begins, but after the node has
-	// started, so a result of nil is final only within LogLoop.Run.
+	// Views returns the Views that track the loop's frozen states, or nil if the loop uses Entry.Save
+	// instead of Entry.Freeze. The program chooses between the two before its loop begins, but after
+	// the node has started. So a result of nil is final only within LogLoop.Run.
 	Views func() *Views
 
 	results    uint64        // running hash of all commands and their results
 	savedBytes atomic.Uint64 // see statemachine.Quota.SavedBytes
 
 	mistake      Mistake
-	hasCommands  bool        // the state includes a command
+	hasCommands  bool        // at least one command has been applied to the state
 	savedNothing atomic.Bool // see statemachine.Traits.SavedNothing
 }
 
@@ -48,7 +48,7 @@ type LogLoop interface {
 	Fail(error)
 }
 
-// LogTask holds the content of a drystone.Entry, which documents them.
+// LogTask holds the content of a drystone.Entry, which documents the fields.
 type LogTask struct {
 	Index   uint64
 	Command []byte
@@ -165,10 +165,12 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 	return logSnapshot{saved, m}
 }
 
-// freezeOrSave returns a snapshot of head and a view of the loop's state. If the loop does not use
-// Entry.Freeze, it has the loop write its state to a writer, and returns nil. After a mistake or
-// Entry.Fail it returns a snapshot that fails. isEmpty is true if Save got no bytes, and did not
-// fail. freezeOrSave must be called within Run.
+// freezeOrSave obtains the state of the user's loop. It must be called within Run.
+//
+// If the loop uses Entry.Freeze, frozen is a snapshot that writes head and then the frozen state.
+// Otherwise the loop writes its state through Entry.Save to the writer to, and frozen is nil. After
+// a Mistake or Entry.Fail, frozen is a snapshot whose WriteTo fails. isEmpty is true if the loop
+// wrote no bytes to Save, and did not fail.
 func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo, isEmpty bool) {
 	if err := m.mistake.snapshotError(); err != nil {
 		return failedView{err}, false
@@ -194,7 +196,7 @@ type logSnapshot struct {
 	machine *LogMachine
 }
 
-// Discard serves statemachine.Discard.
+// Discard releases a snapshot that will not be written. See statemachine.Discard.
 func (s logSnapshot) Discard() { statemachine.Discard(s.content) }
 
 func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
@@ -258,8 +260,8 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	return nil
 }
 
-// restore gives the loop a state, and records a mistake if the loop does not take it. It must be
-// called within Run.
+// restore delivers a state to the loop as Entry.Restore, and records a Mistake if the loop does not
+// restore it. It must be called within Run.
 func (m *LogMachine) restore(state io.Reader) {
 	reader := NewRestoreReader(state)
 	m.Loop.Deliver(LogTask{Restore: reader})
@@ -268,7 +270,8 @@ func (m *LogMachine) restore(state io.Reader) {
 	}
 }
 
-// writeState writes the loop's state before it returns. It must be called within Run.
+// writeState writes the loop's state synchronously, even if the loop uses Entry.Freeze. It must be
+// called within Run.
 func (m *LogMachine) writeState(to io.Writer) (err error) {
 	if frozen, _ := m.freezeOrSave(nil, to); frozen != nil {
 		_, err = frozen.WriteTo(to)
@@ -276,8 +279,9 @@ func (m *LogMachine) writeState(to io.Writer) (err error) {
 	return err
 }
 
-// Run is statemachine.Traits.Run: the commands of an entry reach the loop's goroutine
-// together. If the loop has ended, Run panics, which stops the node.
+// Run calls work on the loop's goroutine, so that the commands of an entry reach that goroutine
+// together. It implements statemachine.Traits.Run. If the loop has ended, Run panics, which stops
+// the node.
 func (m *LogMachine) Run(work func()) {
 	if err := m.Loop.Run(work); err != nil {
 		panic(err)

@@ -29,7 +29,8 @@ type Machine struct {
 	heapTight    bool                 // see SetHeapTight
 	fatal        error                // why this node must stop, or nil
 
-	previousCheckpointTime time.Duration // of the checkpoint before that in undo
+	// previousCheckpointTime is how long the checkpoint before the current one took to make.
+	previousCheckpointTime time.Duration
 }
 
 // replicated is the bookkeeping that every node keeps in addition to the application's state. It is

@@ -10,12 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// A snapshot lets the node drop its log, so one that lacks a part of the state loses that part for
-// good. If a loop over Log.Committed seems to give such a snapshot, the snapshot fails. The node
-// then keeps its earlier snapshots and its log, from which a fixed program gets the whole state.
+// A snapshot lets the node drop its log, so a snapshot that lacks a part of the state loses that
+// part for good. If a loop over Log.Committed seems to produce an incomplete snapshot, the snapshot
+// fails. The node then keeps its earlier snapshots and its log, from which a corrected program gets
+// the whole state.
 //
-// A Save that gets no bytes may be a mistake or an empty state. The machine reports it by
-// statemachine.Traits.SavedNothing, and the node keeps its log for as long as it can.
+// If the loop writes no bytes to Entry.Save, that may be a mistake, or the state may be empty. The
+// machine reports this case through statemachine.Traits.SavedNothing, and the node keeps its log
+// for as long as it can.
 
 var (
 	errSaveTakenForCommand = &statemachine.EncoderError{Cause: "the loop over Log.Committed took an " +
@@ -26,8 +28,9 @@ var (
 		"Entry.Freeze returns")
 )
 
-// Mistake holds the first mistake of a loop after which none of its snapshots can be trusted. It is
-// safe for concurrent use.
+// Mistake records the first misuse of the API, by a loop over Log.Committed, that makes all further
+// snapshots of the loop untrustworthy. An example is a write to a snapshot that is already
+// complete. Mistake is safe for concurrent use.
 type Mistake struct{ cause atomic.Pointer[error] }
 
 func (m *Mistake) record(cause error) { m.cause.CompareAndSwap(nil, &cause) }
@@ -40,7 +43,8 @@ func (m *Mistake) snapshotError() error {
 	return nil
 }
 
-// Warnings is statemachine.Traits.Warnings.
+// Warnings returns a warning that describes the mistake, or nil if there is none. It implements
+// statemachine.Traits.Warnings.
 func (m *Mistake) Warnings() []warning.Warning {
 	cause := m.cause.Load()
 	if cause == nil {
@@ -72,8 +76,8 @@ func (w *lentWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// revoke makes later writes fail, and record a mistake unless that is nil. Only the first call
-// counts. Afterwards the other fields no longer change.
+// revoke makes later writes fail. If mistake is not nil, such a write is also recorded in it. Only
+// the first call has an effect. Afterwards the writer's fields no longer change.
 func (w *lentWriter) revoke(mistake *Mistake) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -88,7 +92,7 @@ func (w *lentWriter) revoke(mistake *Mistake) {
 type snapshotLoop struct {
 	LogLoop
 	hasReply bool
-	err      error // of Entry.Fail
+	err      error // the error that the loop passed to Entry.Fail, or nil
 }
 
 func (l *snapshotLoop) Deliver(task LogTask) []byte {
@@ -98,7 +102,9 @@ func (l *snapshotLoop) Deliver(task LogTask) []byte {
 	return reply
 }
 
-// judgeSave returns the results of freezeOrSave for a Save that got so many bytes.
+// judgeSave checks the loop's response to an entry with Save, to which the loop wrote the given
+// number of bytes. It returns a snapshot that fails if the loop called Entry.Fail, or if it replied
+// and wrote nothing. Otherwise isEmpty reports whether the loop wrote nothing.
 func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty bool) {
 	switch {
 	case l.err != nil:
@@ -109,9 +115,10 @@ func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty boo
 	return nil, written == 0
 }
 
-// probe offers both Save and Freeze to a loop that has written nothing to Save. The snapshot fails
-// if the loop has a state all the same, because it expects Freeze. The results are those of
-// freezeOrSave.
+// probe delivers an entry with both Save and Freeze to a loop that has written nothing to Save. If
+// the loop provides a state through Freeze, the state is not empty, and the program has omitted
+// Log.UseFreeze. probe then returns a snapshot that fails. Otherwise it returns the results of
+// judgeSave.
 func (m *LogMachine) probe(to io.Writer) (failed io.WriterTo, isEmpty bool) {
 	loop, lent := &snapshotLoop{LogLoop: m.Loop}, &lentWriter{to: to}
 	var write func(io.Writer) error

@@ -10,21 +10,23 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// A fixed release executes each write whose panic lacks its reports. So a node drops no report
-// while it can help it. It sends many at a time, refuses its callers' writes while too many are
-// waiting, and sends the last ones before it stops.
+// A release that fixes a panic would execute the write that panicked when it replays the log,
+// unless the log has reports of that panic from a majority (panics.go). So a node tries hard not to
+// drop a report. It sends many reports at a time, refuses its callers' writes while too many
+// reports are waiting, and sends the remaining reports before it stops.
 
 const (
-	concurrentReports = 1024 // they share log entries
+	concurrentReports = 1024 // reports that are sent together can share log entries
 
 	// A node refuses writes while it has reportBacklog unsent reports. The writes of other nodes can
 	// add more, up to maxQueuedReports, which take 24 MiB.
 	reportBacklog    = 10_000
 	maxQueuedReports = 1 << 20
 
-	// lastReportsTimeout is how long a node that stops waits for its last reports.
+	// lastReportsTimeout is how long a stopping node waits for its last reports to be applied.
 	lastReportsTimeout = 3 * time.Second
-	// recentPanicTime is how long after a panic a node that stops expects further ones.
+	// recentPanicTime is how long a panic counts as recent. A node that begins to stop within this
+	// time expects further panics, and so refuses writes.
 	recentPanicTime = time.Minute
 )
 
@@ -36,8 +38,8 @@ type panicQueue struct {
 	lastAdd time.Time
 	added   chan struct{} // signals that steps is not empty; its capacity is 1
 
-	length   atomic.Int64 // len(steps), which each write reads
-	isClosed atomic.Bool  // the node stops soon after a panic, and takes no more writes
+	length   atomic.Int64 // len(steps), which refuseWrite reads without mu
+	isClosed atomic.Bool  // the node refuses writes, as it is stopping after a recent panic
 }
 
 // queueReport queues the report of a step that has panicked on this node.
@@ -107,8 +109,9 @@ func (q *panicQueue) beginStop() {
 func (q *panicQueue) reportLast(ctx context.Context, n Node, node uint64) {
 	q.beginStop()
 	if q.isClosed.Load() {
-		// The node applies its writes in order. After this one, which changes nothing in a running
-		// cluster, the writes in flight have had their panics.
+		// Wait for the writes in flight, by submitting a command that changes nothing in a running
+		// cluster. The node applies its writes in order, so when this command is applied, those writes
+		// have run, and their panics are in the queue.
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
 		n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: []byte{kindStart}})

@@ -5,17 +5,18 @@ import (
 	"sync"
 )
 
-// relay is a pipe with a buffer, from the function of Entry.Freeze to a destination. Only the
-// reading goroutine calls the destination, so the function's writes can fail while that blocks.
+// relay is a buffered pipe. The function that the program passed to Entry.Freeze writes to it, and
+// WriteTo copies the bytes to a destination. Only the goroutine of WriteTo calls the destination,
+// so the function's writes can be made to fail even while the destination blocks.
 //
 // It uses no channel, because a cleanup may release it from outside a testing/synctest bubble.
 type relay struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	buffer  []byte // at most chunkBytes
-	failure error  // of all further writes
+	failure error  // if not nil, all further writes fail with it
 	ended   bool   // the function has returned, or is no longer waited for
-	result  error  // of the function
+	result  error  // the error that the function returned
 }
 
 func newRelay() *relay {
@@ -70,8 +71,9 @@ func (r *relay) wait() {
 	}
 }
 
-// WriteTo copies the function's bytes until it has returned, and returns its result. An error of
-// the destination fails the function's writes, and is returned at once.
+// WriteTo copies the bytes that the function of Entry.Freeze writes, until that function has
+// returned, and returns the function's error. If the destination fails, WriteTo returns that error
+// at once, and the function's writes fail too.
 func (r *relay) WriteTo(to io.Writer) (written int64, err error) {
 	var chunk []byte
 	for {
@@ -88,8 +90,9 @@ func (r *relay) WriteTo(to io.Writer) (written int64, err error) {
 	}
 }
 
-// take waits for bytes, and exchanges the buffer for an empty one. At the end it returns no bytes,
-// and the function's result.
+// take waits until the buffer has bytes, returns it, and makes empty the new buffer. Once the
+// function of Entry.Freeze has failed, or has ended and left no bytes, take returns no bytes and
+// the function's result.
 func (r *relay) take(empty []byte) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -68,8 +68,8 @@ type releases struct {
 	// Counted holds the IDs of the members for which updateFeatures last ran. Setting it to nil
 	// forces updateFeatures to run again.
 	Counted []uint64
-	// Begun holds the features that the cluster has enabled, by operation name, and the shapes that
-	// the members had then.
+	// Begun holds the features that the cluster has enabled, by operation name. It also holds the
+	// input shapes (shapes.go) that the members had announced when the features were enabled.
 	Begun map[string][]string
 	// Known holds the features that calls may use now: Begun, without those that a member lacks,
 	// for example after a rollback. It is nil until a new cluster has chosen its initial version.
@@ -150,7 +150,7 @@ func (r *releases) updateFeatures(members []uint64) {
 	if !first {
 		r.Known = intersect(r.Begun, announced)
 		if r.Held && r.Begun != nil && !hasShapes(r.Begun) {
-			addShapes(r.Begun, announced) // the hold has begun under drystone 0.12 or older
+			addShapes(r.Begun, announced) // hold-upgrades was set under drystone 0.12 or older
 		}
 	}
 	if len(announced) == 0 || first && !all && !r.Hasty || !first && (!all || r.Held) {

@@ -7,7 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// The first byte of a reply says what the JSON after it holds.
+// The first byte of a reply shows whether the JSON after it is a result or a refusal.
 //
 // A node keeps the replies to writes for deduplication, and its state hash covers them. So the
 // refusals that Machine.Apply can return must keep their exact wording in every release.

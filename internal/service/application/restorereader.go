@@ -11,18 +11,20 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// maxTrailerBytes is how much a decoder may leave unread, such as a newline or a checksum.
+// maxTrailerBytes is how many bytes at the end of a snapshot, such as a newline or a checksum, the
+// program's decoder may leave unread without a further check by Verify.
 const maxTrailerBytes = 32
 
 var errLateRead = errors.New("Entry.Restore cannot be read after the loop's body has ended")
 
-// RestoreReader is the reader in Entry.Restore, or behind it. It finds out whether the loop has
-// taken the state.
+// RestoreReader is the reader that the loop gets in Entry.Restore, either directly or through
+// Buffered. It counts the bytes that are read, so that Verify can check whether the loop has
+// restored the state.
 type RestoreReader struct {
 	mu       sync.Mutex
 	from     *bufio.Reader
-	snapshot digest // of the bytes that from has read
-	read     int64  // by the loop, or by buffered
+	snapshot digest // the size and checksum of the bytes that the field from has fetched
+	read     int64  // how many bytes the loop, or the reader buffered, has read
 	revoked  bool
 
 	buffered *bufio.Reader // see Buffered; may be nil
@@ -31,7 +33,8 @@ type RestoreReader struct {
 // NewRestoreReader returns a reader of the program's part of a snapshot.
 func NewRestoreReader(from io.Reader) *RestoreReader {
 	r := &RestoreReader{}
-	// Released programs may rely on a Read that is short only at the end of a chunk.
+	// Existing programs may rely on Read returning fewer bytes than requested only at the end of a
+	// chunk of chunkBytes.
 	r.from = bufio.NewReaderSize(io.TeeReader(from, &r.snapshot), chunkBytes)
 	return r
 }
@@ -54,7 +57,8 @@ func (r *RestoreReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// ReadByte keeps decoders such as gob's from reading ahead, so a state may use several in turn.
+// ReadByte implements io.ByteReader, which keeps decoders such as gob's from reading ahead. So a
+// program can read its state with several decoders, one after another.
 func (r *RestoreReader) ReadByte() (byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,18 +72,21 @@ func (r *RestoreReader) ReadByte() (byte, error) {
 	return b, err
 }
 
-// WriteTo exists because released programs may assert that Entry.Restore is an io.WriterTo.
+// WriteTo copies the rest of the snapshot to a writer. It exists because programs written for
+// earlier releases may assert that Entry.Restore is an io.WriterTo.
 func (r *RestoreReader) WriteTo(to io.Writer) (int64, error) {
 	return io.Copy(to, struct{ io.Reader }{r})
 }
 
-// Verify must be called after the loop's body has ended. It returns an error that wraps
-// statemachine.ErrNotRestored if the loop lacks the state, or the error of reading the snapshot.
+// Verify checks that the loop has restored the state, and must be called after the loop's body has
+// ended. It returns an error that wraps statemachine.ErrNotRestored if the loop lacks the state, or
+// the error of reading the snapshot.
 //
 // A correct loop may skip bytes that it does not need, such as padding. So if the loop has left
-// bytes unread, Verify calls save for the state that the loop has now. After reading nothing, that
-// state must equal the snapshot. After reading a part, it may be encoded in another order, but must
-// not have shrunk by half of the unread bytes or more.
+// bytes unread, Verify calls save to get the state that the loop has now. If the loop has read
+// nothing, that state must equal the snapshot. If the loop has read a part, the state may be
+// encoded in another order, so only the size is checked: the loop fails if its state is smaller
+// than the snapshot by half of the unread bytes or more.
 func (r *RestoreReader) Verify(save func(io.Writer) error) error {
 	r.mu.Lock()
 	r.revoked = true

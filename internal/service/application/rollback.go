@@ -62,7 +62,8 @@ const (
 	stepBytes        = int(unsafe.Sizeof(step{}))
 )
 
-// largeCopyTime is the time from which a checkpoint is taken to hold much memory of its own.
+// largeCopyTime is the threshold for a large checkpoint. A checkpoint that took at least this long
+// is assumed to hold much memory of its own, so it is dropped before the next one is made.
 const largeCopyTime = 10 * time.Millisecond
 
 // tryStep runs one change of the state, such as a command or a timer run. If the change panics, or

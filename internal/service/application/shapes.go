@@ -12,9 +12,10 @@ import (
 // in, the width of a number or the length of an array. So a release also announces the exact.Shape
 // of each write's input, and a write enters the log only if it fits the shapes of all members.
 //
-// A shape travels as a key of release.Operations that has no features. Nodes of drystone 0.12 and
-// older store such a key, and otherwise ignore it. They announce no shapes, so only the features
-// protect them.
+// A release announces a shape as an extra key of release.Operations, with an empty list of
+// features. Nodes of drystone 0.12 and older store such a key, and otherwise ignore it. They
+// announce no shapes, so only the check of the features protects them from a write that they cannot
+// decode.
 
 // shapePrefix begins each key that holds a shape. The name of an operation cannot have a space.
 const shapePrefix = "shape of "
@@ -54,11 +55,13 @@ func addShapes(operations map[string][]string, announced []release) {
 	}
 }
 
-// shapeTest reports whether a release with the given shape of an input supports something.
+// shapeTest reports whether a release whose input type has the given shape can decode the inputs in
+// question, such as the input of one call, or every possible input.
 type shapeTest func(exact.Shape) bool
 
-// passes reports whether all shapes of an operation in operations pass the test. A shape that
-// equals own passes without the test, and so does one that only a later drystone can parse.
+// passes reports whether the test passes for every shape that operations holds for the named
+// operation. A shape that equals own passes without the test, and so does a shape that only a later
+// release of drystone can parse.
 func (test shapeTest) passes(operations map[string][]string, name, own string) bool {
 	return !slices.ContainsFunc(shapesIn(operations, name), func(text string) bool {
 		if text == own {
@@ -76,14 +79,16 @@ func (r *releases) membersFailing(members []uint64, name, own string, test shape
 	})
 }
 
-// allPass reports whether the test passes for the shapes of all members, and for those that the
-// members had when the cluster last enabled features. A node may be rolled back to one of those.
+// allPass reports whether the test passes for the shapes of o's input that the members have now,
+// and for the shapes that they had when the cluster last enabled features. The earlier shapes count
+// because a node may be rolled back to a release that has them.
 func (r *releases) allPass(members []uint64, o *Operation, test shapeTest) bool {
 	return test.passes(r.Begun, o.Name, o.shape) &&
 		len(r.membersFailing(members, o.Name, o.shape, test)) == 0
 }
 
-// acceptsEveryInput is the shapeTest for all inputs of the operation.
+// acceptsEveryInput reports whether a release whose input type has the shape other can decode every
+// possible input of the operation. It is a shapeTest.
 func (o *Operation) acceptsEveryInput(other exact.Shape) bool {
 	changes := o.input.Shape().ChangesTo(other)
 	return len(changes.Refused) == 0 && len(changes.Split) == 0

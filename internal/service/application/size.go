@@ -24,9 +24,10 @@ func (m *Machine) Measure() func(canceled func() error) (uint64, error) {
 	}
 }
 
-// SetHeapTight sets whether the node's heap lacks room for a further copy of the state. Meanwhile
-// the node takes no part in comparisons of states that need a copy, and takes no checkpoint only to
-// shorten a rollback: a snapshot or a measurement may still hold the previous one.
+// SetHeapTight sets whether the node's heap lacks space for a further copy of the state. While
+// tight is true, the node takes no part in state comparisons that need a copy. It also takes no
+// checkpoint merely to shorten a future rollback, because a snapshot or a measurement may still
+// hold the previous checkpoint in memory.
 func (m *Machine) SetHeapTight(tight bool) {
 	if m.heapTight = tight; tight && m.stateHash != nil && m.stateHash.state != nil {
 		m.stateHash = nil
@@ -36,7 +37,7 @@ func (m *Machine) SetHeapTight(tight bool) {
 // byteCounter counts the bytes that are written to it.
 type byteCounter struct {
 	bytes    uint64
-	canceled func() error // its error fails a write; may be nil
+	canceled func() error // if it returns an error, Write fails with it; may be nil
 }
 
 func (c *byteCounter) Write(b []byte) (int, error) {
@@ -49,8 +50,9 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// collectIfTight frees a copy of the state that was just dropped, before the next one is built. A
-// concurrent collection would be too late: the heap has no room for both.
+// collectIfTight runs the garbage collector if the heap is tight. That frees a copy of the state
+// that was just dropped, before the next copy is built. A concurrent collection would be too late,
+// because the heap has no space for both copies.
 func (m *Machine) collectIfTight() {
 	if m.heapTight {
 		runtime.GC()

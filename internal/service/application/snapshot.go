@@ -44,13 +44,14 @@ func (m *Machine) Snapshot() io.WriterTo {
 }
 
 // freeze returns a point-in-time view of the application's state. It first takes a checkpoint,
-// which releases the data that was deleted since the last one, and whose copy the view can share.
+// unless the last one is current. That releases the data that was deleted since the last
+// checkpoint, and lets the view share the checkpoint's copy of the state.
 func (m *Machine) freeze() io.WriterTo {
 	if m.undo.header == nil || len(m.undo.steps) > 0 || m.app.UnderTest {
 		m.checkpoint()
 	}
 	if m.app.Freeze != nil {
-		return m.freezeCustom() // a service's view may be writable only once
+		return m.freezeCustom() // a new view, because one from App.Freeze may work only once
 	}
 	state := *m.undo.state
 	state.Legacy = !m.Exact

@@ -2,17 +2,19 @@ package application
 
 import "github.com/drystone-store/drystone/internal/core/statemachine"
 
-// Succeed continues the state in a restored cluster. It raises Context.Op as the cluster's op was
-// raised, so that fencing tokens made from it stay above those of the old cluster. It also drops
-// what the old members reported, because the new ones may have their IDs and other releases.
+// Succeed prepares the state for use in a new cluster that was restored from the old cluster's
+// data. It raises Context.Op in the same way as the cluster's op was raised, so that fencing tokens
+// made from Context.Op stay above the old cluster's tokens. It also drops the releases and hashes
+// that the old members reported, because the new members may have the same IDs and run other
+// releases.
 func (m *Machine) Succeed(ctx *statemachine.Context) []statemachine.Offer {
-	if m.fatal = m.checkSince(); m.fatal != nil { // it needs the old members' releases
+	if m.fatal = m.checkSince(); m.fatal != nil { // first, as it needs the old members' releases
 		panic(m.fatal)
 	}
 	m.Op = ctx.Rules().RestoredOp(m.Op, ctx.Op)
 	m.Members.Told, m.Members.Counted, m.Members.Lacks = nil, nil, ""
 	m.Compared, m.stateHash, m.restoredHash = comparison{Writes: 1}, nil, 0
-	m.undo = undoLog{} // a rollback must not go back to before this
+	m.undo = undoLog{} // a rollback after a panic must not undo these changes
 	m.instance.epoch.Add(1)
 	m.publishStatus()
 	return nil

@@ -40,7 +40,8 @@ func (a *App) TypeChanges(old *App) (findings []string) {
 	return findings
 }
 
-// stateChanges compares the types of the state, unless a release saves the state by itself.
+// stateChanges compares the state's type in the old release with its type in this release. It
+// returns no changes if either release saves the state with its own code (App.Freeze).
 func (a *App) stateChanges(old *App) exact.Changes {
 	if old.stateErr != nil || a.stateErr != nil || old.Freeze != nil || a.Freeze != nil {
 		return exact.Changes{}
@@ -48,13 +49,15 @@ func (a *App) stateChanges(old *App) exact.Changes {
 	return old.stateType.Shape().ChangesTo(a.stateType.Shape())
 }
 
-// comparesContentWith reports whether the nodes of both releases compare Machine.ContentHash.
+// comparesContentWith reports whether nodes of this release and nodes of the old release compare
+// their states by Machine.ContentHash, as they do without App.Hash if their versions are equal.
 func (a *App) comparesContentWith(old *App) bool {
 	return a.Hash == nil && a.Version() == old.Version()
 }
 
-// SplitsStateWithoutVersion reports whether this release has split a struct type of the state,
-// although its nodes compare Machine.ContentHash with the nodes of the old release.
+// SplitsStateWithoutVersion reports whether this release has split a struct type of the state into
+// several types (see exact.Changes) without declaring a new version or App.Hash. The split changes
+// Machine.ContentHash, which its nodes then compare with the nodes of the old release.
 func (a *App) SplitsStateWithoutVersion(old *App) bool {
 	return len(a.stateChanges(old).Split) > 0 && a.comparesContentWith(old)
 }

@@ -22,8 +22,9 @@ var (
 		"goroutine"}
 )
 
-// view is the state of a Log's program at one position, as passed to Entry.Freeze. Its function is
-// called exactly once, because it also releases the transaction that it reads from.
+// view is the state of a Log's program, frozen at one position. The view's function, write, is the
+// function that the program passed to Entry.Freeze. It is called exactly once, because it also
+// releases the transaction that it reads from.
 type view struct {
 	write   func(io.Writer) error
 	head    []byte
@@ -32,7 +33,8 @@ type view struct {
 	started atomic.Bool
 }
 
-// start calls the function on a new goroutine. It returns false if it was called before.
+// start calls the view's function on a new goroutine. It returns false, and does nothing, if the
+// function was started before.
 func (v *view) start() bool {
 	if v.started.Swap(true) {
 		return false
@@ -46,7 +48,7 @@ func (v *view) start() bool {
 }
 
 func (v *view) encode(to io.Writer) error {
-	_, _ = to.Write(v.head) // Encode returns the error, and the function must run in any case
+	_, _ = to.Write(v.head) // Encode reports a failed write, and v.write must run in any case
 	lent := &lentWriter{to: to}
 	defer lent.revoke(nil)
 	err := v.write(lent)
@@ -56,14 +58,16 @@ func (v *view) encode(to io.Writer) error {
 	return err
 }
 
-// abandon makes the function's writes fail, and has it called if it was not yet.
+// abandon makes the writes of the view's function fail. If the function has not been started yet,
+// abandon starts it, so that it releases its transaction.
 func (v *view) abandon() {
 	v.relay.fail(statemachine.ErrAbandoned)
 	v.start()
 }
 
-// requestView delivers a task with Freeze, and returns the function that the loop has passed, or
-// nil. A second or late function is only called to release its view.
+// requestView delivers a task with Freeze, and returns the function that the loop has passed to
+// Entry.Freeze, or nil. If the loop passes a second function, or passes one after its body has
+// ended, that function is called with a failing writer, only so that it releases its view.
 func requestView(loop LogLoop, task LogTask) func(io.Writer) error {
 	var closed atomic.Bool
 	first := make(chan func(io.Writer) error, 1)
@@ -96,9 +100,9 @@ type Views struct {
 	closed atomic.Bool
 }
 
-// Freeze asks the loop for a view of its state, and returns a snapshot that has head and then that
-// state. The snapshot can be written once, and fails after a mistake of the loop. Freeze must be
-// called within LogLoop.Run.
+// Freeze asks the loop for a view of its state, and returns a snapshot that writes head and then
+// that state. The snapshot can be written once, and fails if a mistake of the loop has been
+// recorded. Freeze must be called within LogLoop.Run.
 func (all *Views) Freeze(loop LogLoop, head []byte, mistake *Mistake) io.WriterTo {
 	return all.freeze(loop, head, mistake)
 }

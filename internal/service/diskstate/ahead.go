@@ -20,12 +20,14 @@ var ErrAhead = errors.New("the program's database has commands that the log in t
 var errReached = errors.New("the snapshot includes the position")
 
 // CheckLog returns ErrAhead if the log ends before the application's position. The node calls it
-// after Open, before it restores a snapshot, votes or appends an entry. replay must apply the
-// node's snapshot and all later entries to a new state on the given machine; its errors are
-// returned. The application's loop gets no entry.
+// after Open, and before it restores a snapshot, votes or appends an entry. The function replay
+// must apply the node's snapshot and all later entries to a new statemachine.State with the given
+// machine. CheckLog returns replay's error, unless the replay has reached the position. The
+// application's loop gets no entry.
 //
-// recovered is the ID of the cluster that the log was recovered from, or "". A state of that
-// cluster that is ahead of the log is kept, if the journal has the replies that the replay needs.
+// recovered is the ID of the cluster that the log was recovered from, or "". If the application's
+// state belongs to that cluster and is ahead of the log, the state is kept and CheckLog returns
+// nil, provided that the journal has the replies that the replay needs.
 func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) error) error {
 	isInherited := recovered != "" && strings.HasPrefix(m.at.owner, recovered+"/")
 	if !m.OwnsPosition() && !isInherited {
@@ -45,19 +47,20 @@ func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) e
 	return ErrAhead
 }
 
-// dryRun is a machine that only finds the op of a log's last command. That op does not follow from
-// the entries alone, because a duplicate or a refused request gets none.
+// dryRun is a machine that only finds the op of a log's last command. Counting the entries would
+// not give that op, because a duplicate or a refused request gets no op.
 type dryRun struct {
-	// The methods that dryRun lacks are not called while entries are applied.
+	// These interfaces are nil, and only supply the methods that dryRun does not define. Those methods
+	// are not called while entries are applied.
 	statemachine.Machine
 	statemachine.External
 
 	goal    uint64  // the op of the application's position
-	replies records // their sizes decide when the deduplication table is full
+	replies records // the original replies, whose sizes decide when the deduplication table is full
 
 	snapshotOp uint64
-	results    uint64 // the hash in the snapshot, which the state checks
-	op         uint64 // of the last command, or else of the snapshot
+	results    uint64 // the hash in the snapshot, which statemachine.State checks
+	op         uint64 // the op of the last command, or else of the snapshot
 }
 
 func (d *dryRun) Traits() statemachine.Traits {

@@ -26,8 +26,8 @@ type journal struct {
 	dir      disk.Dir
 	segments []segment // oldest first
 	next     uint64    // the number of the next segment
-	file     disk.File // of the last segment; nil: the next append begins a new one
-	size     int64     // of file
+	file     disk.File // the last segment's file; nil if the next append begins a new segment
+	size     int64     // the size of file
 }
 
 type segment struct {
@@ -35,8 +35,8 @@ type segment struct {
 	lastOp uint64
 }
 
-// openJournal reads the journal of a directory. It skips the rest of a segment after a damaged
-// frame; records.cover notices if that is needed.
+// openJournal opens the journal of a directory, and adds its records to into. It skips the rest of
+// a segment after a damaged frame. If a skipped record is needed, records.cover detects the gap.
 func openJournal(dir disk.Dir, into records) (*journal, error) {
 	names, err := dir.List()
 	j := &journal{dir: dir}
@@ -85,7 +85,8 @@ func addFrames(into records, b []byte) (lastOp uint64) {
 
 func padded(size uint64) uint64 { return (size + sectorBytes - 1) / sectorBytes * sectorBytes }
 
-// append makes encoded records durable, of which the last has the op lastOp.
+// append writes encoded records to the journal as one frame, and syncs it. lastOp is the op of the
+// last record.
 func (j *journal) append(encoded []byte, lastOp uint64) (err error) {
 	defer func() {
 		if err != nil {
@@ -123,12 +124,12 @@ func (j *journal) beginSegment() error {
 // endSegment closes the open segment, so that it can be removed as a whole.
 func (j *journal) endSegment() {
 	if j.file != nil {
-		j.file.Close() // what counts was synced
+		j.file.Close() // the error does not matter: each successful append has synced
 	}
 	j.file, j.size = nil, 0
 }
 
-// removeUpTo removes the closed segments that have no reply after an op.
+// removeUpTo removes the closed segments whose replies all belong to commands up to op.
 func (j *journal) removeUpTo(op uint64) error {
 	for len(j.segments) > 0 && j.segments[0].lastOp <= op && (j.file == nil || len(j.segments) > 1) {
 		if err := j.dir.Remove(j.segments[0].name); err != nil && !errors.Is(err, fs.ErrNotExist) {

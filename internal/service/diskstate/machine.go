@@ -12,8 +12,8 @@ import (
 const (
 	// maxPositionReplies is how many bytes of replies a position may hold, unless the disk is full.
 	maxPositionReplies = 2 << 10
-	// maxSegmentBytes is the size of the journal at which a snapshot is due. A start reads the
-	// journal into memory.
+	// maxSegmentBytes is the size of the journal's open segment above which a snapshot is due. The
+	// limit exists because a start reads the journal into memory.
 	maxSegmentBytes = 8 << 20
 )
 
@@ -23,17 +23,17 @@ type Machine struct {
 	loop      application.LogLoop
 	isFreeing func(command []byte) bool
 
-	owner     string // of the positions that it gives out
-	inherited string // the owner of a position that CheckLog keeps after a recovery; "": none
+	owner     string // the owner in the positions that this machine gives out
+	inherited string // the owner of a position that CheckLog keeps after a recovery, or ""
 	journal   *journal
 	views     application.Views
 	mistake   application.Mistake
 
-	at       position // of the application, if it stores what it was given
+	at       position // the application's position, assuming that it stores each one it gets
 	marked   position // the stored position, if it was discarded because of the restore mark
-	given    bool     // the application has asked for that position
-	unstored bool     // there were commands since the last Flush
-	replayed records  // the replies up to at.op; nil once the node has caught up with it
+	given    bool     // the application has called Entry.Position since at last changed
+	unstored bool     // commands were delivered since the last Flush
+	replayed records  // the replies up to at.op, for the replay; nil once the replay is over
 
 	begun    bool   // the application's state is known to fit the log
 	applied  uint64 // the op of the node's last command; less than at.op during a replay
@@ -42,14 +42,16 @@ type Machine struct {
 	hasWhole bool   // the node's newest snapshot may have the whole state
 }
 
-// New returns the machine of an application that has stored a position, which may be empty.
+// New returns the machine of an application. stored is the position that the application has
+// stored, and is empty if there is none.
 func New(loop application.LogLoop, isFreeing func([]byte) bool, stored []byte) (*Machine, error) {
 	at, err := decodePosition(stored)
 	return &Machine{loop: loop, isFreeing: isFreeing, at: at}, err
 }
 
-// Open sets the machine to the beginning of the log in a data directory. It is called again after a
-// repair of the directory. A start may also call it twice in a row, and reads the journal once.
+// Open resets the machine to the beginning of the log in a data directory, and reads the journal.
+// It is called again after a repair of the directory. A start may also call Open twice in a row,
+// and the second call then does nothing.
 func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
 	if !m.begun && m.owner == cluster+"/"+incarnation {
 		return nil
@@ -102,7 +104,8 @@ func (m *Machine) deliver(ctx *statemachine.Context, command []byte) []byte {
 	return reply
 }
 
-// position returns the application's position. It first moves long replies to the journal.
+// position returns the application's encoded position. If the replies in it exceed
+// maxPositionReplies, it first moves them to the journal, unless the disk is full.
 func (m *Machine) position([]byte) []byte {
 	if len(m.at.replies) > maxPositionReplies {
 		if err := m.journal.append(m.at.replies, m.at.op); err == nil {
@@ -115,8 +118,9 @@ func (m *Machine) position([]byte) []byte {
 	return m.at.encode()
 }
 
-// Flush has the application commit the commands since the last Flush. After the first entries
-// of a log it also replaces a foreign state, even if they had no command: the node may lead now.
+// Flush makes the application commit the commands since the last Flush. The Flush after a log's
+// first entries also empties a state that does not fit the log. It does so even if those entries
+// had no command, because the node may be the leader now.
 func (m *Machine) Flush() {
 	if !m.begun {
 		m.Run(m.begin)
@@ -126,7 +130,8 @@ func (m *Machine) Flush() {
 	}
 }
 
-// store delivers a task after which the application must have stored its position.
+// store delivers a task in which the application must store its position, unless it has already
+// done so. It panics if the application has not called Entry.Position for the current position.
 func (m *Machine) store(task application.LogTask) {
 	task.Position = m.position
 	if m.loop.Deliver(task); !m.given {
@@ -156,7 +161,8 @@ func (m *Machine) Traits() statemachine.Traits {
 	}
 }
 
-// OwnsPosition reports whether the application's position belongs to the directory of Open.
+// OwnsPosition reports whether the application's position belongs to the cluster and incarnation
+// that were passed to Open.
 func (m *Machine) OwnsPosition() bool { return m.at.owner == m.owner }
 
 // Op returns the op of the last command that the application has applied.
@@ -165,7 +171,8 @@ func (m *Machine) Op() uint64 { return m.at.op }
 // Frees reports whether a command is accepted while disk space or memory is short.
 func (m *Machine) Frees(command []byte) bool { return m.isFreeing(command) }
 
-// Run is statemachine.Traits.Run. If the loop has ended, it panics, which stops the node.
+// Run calls work on the loop's goroutine, and implements statemachine.Traits.Run. If the loop has
+// ended, Run panics, which stops the node.
 func (m *Machine) Run(work func()) {
 	if err := m.loop.Run(work); err != nil {
 		panic(err)
@@ -176,7 +183,7 @@ func (m *Machine) Run(work func()) {
 // can close its files.
 func (m *Machine) Close() { m.views.Close() }
 
-// Release closes the machine's file, after the node has stopped.
+// Release closes the journal's open file, after the node has stopped.
 func (m *Machine) Release() { m.endSegment() }
 
 func (m *Machine) endSegment() {

@@ -15,7 +15,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // position is how far an application has applied the log.
 type position struct {
 	owner   string // the cluster ID and the incarnation; "" if nothing was applied
-	op      uint64 // of the last command, or of the snapshot that was restored
+	op      uint64 // the op of the last command, or of the snapshot that was restored
 	replies []byte // the encoded records that are not in the journal
 }
 
@@ -70,7 +70,7 @@ func (all records) add(encoded []byte) (last uint64) {
 	return last
 }
 
-// cover reports whether there is a reply for each command after one op, up to another.
+// cover reports whether there is a reply for every command with after < op <= last.
 func (all records) cover(after, last uint64) bool {
 	for op := last; op > after; {
 		r, found := all[op]

@@ -14,8 +14,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// replaceWith has the loop replace the application's state by a snapshot at an op. The restore mark
-// stays unless the loop has had the whole stream.
+// replaceWith makes the loop replace the application's state with the snapshot in from, which was
+// taken at op. It first writes the restore mark, and removes the mark only if the stream has not
+// failed and the loop has not ended.
 func (m *Machine) replaceWith(op uint64, from io.Reader) error {
 	restored := position{owner: m.owner, op: op}
 	if err := m.saveRestoreMark(restored.encode()); err != nil {
@@ -26,7 +27,8 @@ func (m *Machine) replaceWith(op uint64, from io.Reader) error {
 	ended := m.loop.Run(func() { rejected = m.replace(op, state) })
 	err := errors.Join(state.err, ended)
 	if err == nil {
-		// The node records a loop that has left the stream unread, so that needs no mark.
+		// Remove the mark even if the loop has left the stream unread. The node records that fault
+		// itself, when it gets statemachine.ErrNotRestored.
 		err = cmp.Or(m.saveRestoreMark(nil), rejected)
 	}
 	if err != nil {
@@ -35,7 +37,8 @@ func (m *Machine) replaceWith(op uint64, from io.Reader) error {
 	return err
 }
 
-// replace delivers a Restore. It runs within Run.
+// replace empties the journal, delivers state to the loop as Entry.Restore, and checks that the
+// loop has restored it. It must be called within Run.
 func (m *Machine) replace(op uint64, state io.Reader) error {
 	m.views.Abandon()
 	m.endSegment()
@@ -76,7 +79,8 @@ func (m *Machine) discardUnfinishedRestore() error {
 	return nil
 }
 
-// checkedReader keeps an error that the application may wrap or ignore.
+// checkedReader records a read error other than io.EOF, because the application may wrap or ignore
+// that error.
 type checkedReader struct {
 	from io.Reader
 	err  error

@@ -19,11 +19,12 @@ func (m *Machine) Snapshot() (whole io.WriterTo) {
 		head := binary.LittleEndian.AppendUint64(nil, m.results)
 		whole = m.views.Freeze(m.loop, head, &m.mistake)
 	})
-	m.hasWhole = true // a restored cluster's first snapshot is made so
+	m.hasWhole = true // a restored cluster saves such a snapshot as its first
 	return whole
 }
 
-// Reference returns what a snapshot has in place of the state.
+// Reference returns the reference that the node's own snapshot holds in place of the state: the
+// hash of all results, the position's owner, and the op of the node's last command.
 func (m *Machine) Reference() io.WriterTo {
 	if !m.begun {
 		m.Run(m.begin)
@@ -34,22 +35,26 @@ func (m *Machine) Reference() io.WriterTo {
 	return bytes.NewReader(binary.AppendUvarint(b, m.applied))
 }
 
-// Ahead reports whether the application has applied commands after an op, which the node will
-// replay. A position from before a recovery may be ahead too, but the log has lost those commands.
+// Ahead reports whether the application has applied commands after op, which the node will replay.
+// It returns false for a position from before a recovery: that position may be ahead too, but the
+// log has lost those commands.
 func (m *Machine) Ahead(op uint64) bool { return m.OwnsPosition() && m.fits(op) && m.at.op > op }
 
 func (m *Machine) fits(op uint64) bool { return m.begun || m.includes(op) }
 
-// includes reports whether the application can keep its state for a replay that begins at an op.
+// includes reports whether the application's state includes all commands up to op, and the replies
+// after op are known. The application can then keep its state for a replay that begins at op.
 func (m *Machine) includes(op uint64) bool {
 	return m.resumes(m.owner, op) || m.inherited != "" && m.resumes(m.inherited, op)
 }
 
-// WantsSnapshot reports whether a reference should be saved now, because it would free much space.
+// WantsSnapshot reports whether the node should take a snapshot now to free disk space: its newest
+// snapshot may hold the whole state instead of a reference, or the journal has grown large.
 func (m *Machine) WantsSnapshot() bool { return m.hasWhole || m.journal.size > maxSegmentBytes }
 
-// Saved removes the replies that are no longer needed, after a snapshot at an op was saved. A start
-// may fall back to the snapshot before it.
+// Saved is called after the node has saved a snapshot at op, and removes the journal segments that
+// are no longer needed. It keeps the replies since the previous snapshot, because a start may fall
+// back to that snapshot.
 func (m *Machine) Saved(op uint64) error {
 	op, m.saved = m.saved, op
 	return m.journal.removeUpTo(op)
@@ -58,8 +63,9 @@ func (m *Machine) Saved(op uint64) error {
 // Restore is not called for a statemachine.External.
 func (m *Machine) Restore(io.Reader) error { return errors.ErrUnsupported }
 
-// RestoreAt sets the machine to a snapshot. It replaces the application's state only if that does
-// not include the snapshot already.
+// RestoreAt restores the machine from the snapshot that was taken at op. It replaces the
+// application's state only if that state does not include the snapshot already. If the snapshot is
+// a reference, it only checks that the application's state includes it.
 func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	var results [8]byte
 	if _, err := io.ReadFull(from, results[:]); err != nil {
@@ -68,7 +74,9 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	var err error
 	if isReference {
 		if m.at.owner == "" {
-			// Only a node that runs takes a reference, so release 0.13 has finished the marked Restore.
+			// Take back the position if it was discarded because of the restore mark. Only a running node
+			// saves a reference, so the marked Restore has finished. It did so under release 0.13, which
+			// does not remove the mark.
 			m.at = m.marked
 		}
 		op, err = m.checkReference(from)
@@ -83,7 +91,8 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	return nil
 }
 
-// checkReference returns the op of a reference, if the application's state includes it.
+// checkReference reads a reference, and returns its op. It fails if the application's state does
+// not include that op, or if replies after that op are missing.
 func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 	reference, err := io.ReadAll(from)
 	d := codec.NewDecoder(reference)
@@ -91,7 +100,7 @@ func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 	switch err = errors.Join(err, d.End()); {
 	case err != nil:
 		return 0, err
-	case m.resumes(owner, op), m.resumes(m.owner, op): // they differ after a recovery
+	case m.resumes(owner, op), m.resumes(m.owner, op): // the owners differ after a recovery
 		return op, nil
 	}
 	cause := "the journal of replies is incomplete"
@@ -107,13 +116,15 @@ func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 		cause)
 }
 
-// resumes reports whether the application's state is the owner's at an op or later, and the replies
-// since are known.
+// resumes reports whether the application's position has the given owner and is at op or later, and
+// the replies to all commands between op and that position are known.
 func (m *Machine) resumes(owner string, op uint64) bool {
 	return m.at.owner == owner && m.at.op >= op && m.replayed.cover(op, m.at.op)
 }
 
-// begin empties a state that does not fit a log without a snapshot. It runs within Run.
+// begin prepares the application for a log that has no snapshot: it empties the application's state
+// unless that state fits the log. It does nothing if m.begun is set, as it is after RestoreAt. It
+// must be called within Run.
 func (m *Machine) begin() {
 	if !m.fits(0) {
 		if err := m.replace(0, strings.NewReader("")); err != nil {

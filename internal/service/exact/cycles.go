@@ -12,13 +12,15 @@ type span struct {
 	length int
 }
 
-// visit is a span that is being written, and how many references were known when that began.
+// visit identifies a span that is being written. known is how many references the Encoder had seen
+// when it began to write the span.
 type visit struct {
 	span
 	known int
 }
 
-// nests reports whether a value of type t can contain another without a pointer between them.
+// nests reports whether a value of type t can contain another value of type t, without a pointer
+// between them.
 func nests(t reflect.Type) bool {
 	seen := map[reflect.Type]bool{}
 	var reaches func(reflect.Type) bool
@@ -44,8 +46,9 @@ func nests(t reflect.Type) bool {
 	return reaches(t.Elem())
 }
 
-// acyclic calls write, unless this slice or Go map is being written already and no new reference
-// has been met since. That would never end, so the encoding fails.
+// acyclic calls write to encode a slice or Go map. It fails the encoding instead if the same slice
+// or Go map is being written already, and the Encoder has seen no new reference since. The value
+// then contains itself, and writing it would never end.
 func (e *Encoder) acyclic(t *Type, at unsafe.Pointer, length int, write func()) {
 	v := visit{span{met{at, t, false}, length}, len(e.met)}
 	if e.err == nil && e.open[v] {

@@ -14,10 +14,11 @@ const maxFaultDepth = 8
 // while the traversal returns, so a traversal that succeeds keeps no path.
 type fault struct {
 	cause  error    // nil unless one value was rejected
-	fields []string // that contain the value, from the innermost one outwards
+	fields []string // the fields that contain the value, from the innermost outwards
 }
 
-// leave adds a field to the path if the failure has occurred in it.
+// leave is called when the traversal returns from a field. It adds the field to the path if the
+// failure has occurred in that field.
 func (f *fault) leave(in *field) {
 	if f.cause != nil && !in.isHidden && len(f.fields) < maxFaultDepth {
 		f.fields = append(f.fields, in.name)

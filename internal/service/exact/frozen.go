@@ -7,11 +7,12 @@ import (
 	"unsafe"
 )
 
-// Frozen is a value as it was at one moment. It may be written while the original changes.
+// Frozen is a value as it was at one moment. It can be encoded while the original changes.
 //
-// Freezing copies what pointers point to, and Go maps, but does not visit the values of Maps, which
-// go on referring to the originals. Whatever reads a Frozen redirects those references to the
-// copies, so what a Map shares with a field is still shared afterwards.
+// Freezing copies the targets of pointers, and Go maps. It does not visit the values in a Map, so
+// pointers and Go maps within those values still refer to the originals. The methods that read a
+// Frozen redirect such references to the copies. So data that a Map's value shares with a field
+// outside the Map is still shared afterwards.
 type Frozen struct {
 	of     *Type
 	value  unsafe.Pointer
@@ -25,7 +26,7 @@ type Frozen struct {
 // extended precedes the kind of a stream that is not in the legacy format.
 const extended = "+"
 
-// copies are the copies of pointer targets and of Go maps, by their originals.
+// copies maps each original pointer target or Go map to its copy.
 type copies map[met]unsafe.Pointer
 
 // of returns the copy of a reference, or the reference itself if it has none.
@@ -36,13 +37,13 @@ func (c copies) of(ref met) met {
 	return ref
 }
 
-// copier makes copies that share nothing with their originals that can change.
+// copier makes copies that share no mutable data with their originals.
 type copier struct {
 	depth
 	made  copies
 	lists map[span]reflect.Value // copies of the slices that may contain themselves
 
-	frozen  copies         // of the Frozen that is being thawed; nil otherwise
+	frozen  copies         // while thawing, the Frozen's copies; nil otherwise
 	affects map[*Type]bool // whether values of a type may refer to something in frozen
 }
 
@@ -64,8 +65,9 @@ func (t *Type) copyWith(c *copier, p unsafe.Pointer) reflect.Value {
 	return to
 }
 
-// Thaw returns a pointer to a copy of the value in which Maps and fields share what they shared in
-// the original. Unlike Copy, it rebuilds each Map whose values may share something with a field.
+// Thaw returns a pointer to a copy of the value. Data that a Map and a field shared in the original
+// is shared in the copy too. To achieve that, and unlike Copy, Thaw rebuilds each Map whose values
+// may share data with a field.
 func (f *Frozen) Thaw() any {
 	c := &copier{frozen: f.copies, affects: map[*Type]bool{}}
 	copied := map[met]bool{}
@@ -83,8 +85,10 @@ func (f *Frozen) Thaw() any {
 	return f.of.copyWith(c, f.value).Interface()
 }
 
-// keeps reports whether a reference of type t stays as it is. While thawing, what only Maps refer
-// to must not be split between a Map that is rebuilt and one that is not.
+// keeps reports whether a pointer or Go map of type t is left as it is, instead of being copied.
+// That happens only while thawing, if type t cannot refer to any data that Freeze has copied. The
+// target of such a reference is then reached only through Maps. Copying it for a Map that is
+// rebuilt would end its sharing with a Map that is not rebuilt.
 func (c *copier) keeps(t *Type) bool { return c.frozen != nil && !c.affects[t] }
 
 // WriteTo writes the value for Type.Read. It fails if the value has a cycle that cannot be saved,
@@ -94,8 +98,8 @@ func (f *Frozen) WriteTo(to io.Writer) (int64, error) {
 	return f.of.write(e, f.value)
 }
 
-// WriteUnsorted writes as many bytes as WriteTo, which cannot be read back. It saves the time and
-// the memory that it takes to sort Go maps.
+// WriteUnsorted writes as many bytes as WriteTo, but they cannot be read back, so it serves only to
+// measure the size. It saves the time and the memory that it takes to sort Go maps.
 func (f *Frozen) WriteUnsorted(to io.Writer) (int64, error) {
 	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy, anyOrder: true}
 	return f.of.write(e, f.value)

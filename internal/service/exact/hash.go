@@ -5,11 +5,14 @@ import (
 	"math/bits"
 )
 
-// A hash must not depend on which pointers are shared: a snapshot of release 0.2 splits some, and
-// a pointer to a package variable points to a copy after a restart. So a value is hashed as a graph
-// whose vertices are the targets of pointers and the Go maps. A vertex from which no cycle can be
-// reached gets a Merkle hash. Each other vertex gets a hash of what is within cycleRounds steps of
-// it, and the distinct ones are summed. Duplicating a vertex changes neither.
+// A hash must not depend on which pointers are shared, because a restart can change that: a
+// snapshot of release 0.2 gives some shared pointers separate targets, and a pointer to a package
+// variable points to a copy after a restart. So a value is hashed as a graph whose vertices are the
+// targets of pointers and the Go maps.
+//
+// A vertex from which no cycle can be reached gets a Merkle hash. Every other vertex gets a hash of
+// the vertices within cycleRounds steps of it, and the distinct hashes of these vertices are
+// summed. Duplicating a vertex changes neither a Merkle hash nor that sum.
 
 // cycleRounds is how many steps along a cycle the hash of one vertex covers.
 const cycleRounds = 8
@@ -18,7 +21,7 @@ type graph struct {
 	depth
 	vertices []*vertex
 	byRef    map[met]*vertex
-	current  *vertex // whose content is being encoded
+	current  *vertex // the vertex whose content is being encoded
 }
 
 type vertex struct {
@@ -28,8 +31,9 @@ type vertex struct {
 	visited, finite bool
 }
 
-// Hash returns a hash of the content. It ignores what is shared, and the zone names that release
-// 0.2 did not save. It fails if a slice contains itself.
+// Hash returns a hash of the content. The hash does not depend on which pointers and Go maps are
+// shared, nor on the time zone names that release 0.2 did not save. Hash fails if a slice contains
+// itself.
 func (f *Frozen) Hash() (uint64, error) {
 	g, h := &graph{byRef: map[met]*vertex{}}, fnv.New64a()
 	e := &Encoder{to: h, copies: f.copies, graph: g}
@@ -63,7 +67,8 @@ func (g *graph) vertex(ref met) *vertex {
 // link adds an edge from the current vertex.
 func (g *graph) link(to met) { g.current.edges = append(g.current.edges, g.vertex(to)) }
 
-// settle gives the Merkle hash to each vertex below v from which no cycle can be reached.
+// settle computes the Merkle hash of v and of each vertex below v, and marks them as finite. It
+// skips the vertices from which a cycle can be reached.
 func (g *graph) settle(v *vertex) {
 	if v.visited {
 		return
@@ -79,7 +84,8 @@ func (g *graph) settle(v *vertex) {
 	}
 }
 
-// cycles hashes the vertices that settle has left, and returns the sum of the distinct hashes.
+// cycles hashes the vertices from which a cycle can be reached, and returns the sum of their
+// distinct hashes. It must be called after settle.
 func (g *graph) cycles() (sum uint64) {
 	var open []*vertex
 	for _, v := range g.vertices {

@@ -17,10 +17,10 @@ type Shape []shapePart
 type shapePart struct {
 	Kind   string         `json:"kind"`             // see kinds.go
 	Number string         `json:"number,omitempty"` // the Go type of a number; see primitives
-	Length *int           `json:"length,omitempty"` // of an array; nil for a slice
+	Length *int           `json:"length,omitempty"` // an array's length; nil for a slice
 	Key    []string       `json:"key,omitempty"`    // the primitives in a map's key, in order
-	Value  int            `json:"value,omitempty"`  // of a list, a map or a pointer
-	Fields map[string]int `json:"fields,omitempty"` // of a struct, by name
+	Value  int            `json:"value,omitempty"`  // a list's, map's or pointer's element type
+	Fields map[string]int `json:"fields,omitempty"` // the types of a struct's fields, by name
 }
 
 // primitives are the Go types that a Shape names.
@@ -105,8 +105,8 @@ func (s Shape) String() string {
 	return string(text)
 }
 
-// ParseShape reads the text of a Shape. It reports false if the text is not one, or uses something
-// that only a later version of this package knows.
+// ParseShape parses the result of Shape.String. It returns false if text is not a valid Shape, or
+// uses a kind or primitive that only a later version of this package supports.
 func ParseShape(text string) (Shape, bool) {
 	var s Shape
 	if json.Unmarshal([]byte(text), &s) != nil || len(s) == 0 {

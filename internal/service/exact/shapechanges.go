@@ -11,9 +11,10 @@ type Changes struct {
 	// Refused describes each change that may keep the other release from decoding a value, such as
 	// "the field To.City is missing".
 	Refused []string
-	// Split and Merged name each field that had one struct type in common with another field and no
-	// longer has, or the reverse. Values decode equal, unless such fields share a pointer or a Go
-	// map, but their Frozen.Hash differs.
+	// Split names each field that had the same struct type as another field, and has a different type
+	// in the other release. Merged names each field for which the reverse is true. Such a change
+	// alters Frozen.Hash. The values still decode as equal, unless those fields share a pointer or a
+	// Go map.
 	Split, Merged []string
 }
 
@@ -39,10 +40,11 @@ type comparer struct {
 	pairedFrom, pairedTo map[int]bool // the structs that have a counterpart already
 }
 
-// partPair is the type of one place in both releases.
+// partPair holds the types that the two releases have at the same place in a value, as indexes into
+// their Shapes.
 type partPair struct {
 	from, to int
-	path     string // the names of the fields that lead there
+	path     string // the names of the fields that lead to that place
 }
 
 func (c *comparer) visit(from, to int, path string) {
@@ -111,7 +113,8 @@ func (c *comparer) compareStructs(p partPair) {
 	}
 }
 
-// wrapsMap reports whether a struct has nothing but a Map, whose field messages leave out.
+// wrapsMap reports whether the only field of the struct at index is a Map. The paths in messages
+// omit the name of that field.
 func (s Shape) wrapsMap(index int) bool {
 	for _, field := range s[index].Fields {
 		return len(s[index].Fields) == 1 && s[field].class() == kindMap

@@ -38,14 +38,14 @@ type checker struct {
 	Decoder
 	shape   Shape
 	fields  []storedField
-	targets []int            // the part of each pointer's target so far, as in Decoder.met
+	targets []int            // the Shape index of each pointer target so far; see Decoder.met
 	own     map[string]*Type // the writer's types with an encoding of their own, by kind
 	scratch map[string]primitive
 }
 
 type storedField struct{ name, kind string }
 
-// primitive is a variable into which the checker decodes the values of one of the primitives.
+// primitive is a scratch variable into which the checker decodes the values of one primitive type.
 type primitive struct {
 	*Type
 	at unsafe.Pointer
@@ -166,7 +166,7 @@ func (c *checker) checkKey(names []string, text string) {
 	}
 }
 
-// pointer follows the rules of Decoder.reference.
+// pointer reads a pointer by the rules of Decoder.reference, and reports whether it is nil.
 func (c *checker) pointer(part *shapePart) (isZero bool) {
 	n := c.Uvarint()
 	switch {

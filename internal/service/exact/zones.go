@@ -9,9 +9,10 @@ import (
 
 var locationType = reflect.TypeFor[*time.Location]()
 
-// location makes the Type of a *time.Location. It is saved field by field, but compared by its name
-// and offset: its cache depends on when it was loaded. UTC and Local come back as the variables of
-// package time, which tells them by their addresses.
+// location builds the Type of a *time.Location. A Location is saved field by field, but compared by
+// its name and offset, because its cache depends on when it was loaded. UTC and Local are decoded
+// as the variables time.UTC and time.Local, because package time recognizes them by their
+// addresses.
 func (b *builder) location(t *Type, path string) error {
 	if err := b.pointer(t, path); err != nil {
 		return err
@@ -27,7 +28,7 @@ func (b *builder) location(t *Type, path string) error {
 	}
 	encode, decode := t.encode, t.decode
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
-		if name := identity(p); e.graph != nil { // which also loads Local
+		if name := identity(p); e.graph != nil { // the call of identity also loads time.Local
 			e.text(name)
 		} else {
 			encode(e, p)
@@ -56,8 +57,9 @@ func wrapsTime(t reflect.Type) bool {
 		(t.Field(0).Type == timeType || wrapsTime(t.Field(0).Type))
 }
 
-// wrappedTime makes the Type of such a struct. The encoding that it inherits has only an offset, so
-// the extended format saves it as a time.
+// wrappedTime builds the Type of a struct for which wrapsTime is true. The struct inherits the
+// binary encoding of time.Time, which keeps only the zone's offset. So the extended format saves
+// the struct as a plain time instead.
 func (b *builder) wrappedTime(t *Type, path string) error {
 	inner, err := b.build(timeType, path)
 	if err != nil {
