@@ -6,8 +6,10 @@
 // another name than outbox, use [SchemaOf], [EnqueueInto] and [Relay.Table].
 //
 // A relay leases a batch of rows, enqueues their jobs, and deletes the rows that drystone has
-// confirmed. If it crashes before the delete, any relay sends the rows again after the lease. Each
-// job has a unique name, so drystone ignores the duplicate for as long as it keeps that name.
+// confirmed. If it crashes before the delete, any relay sends the rows again after the lease has
+// ended. Each job has a unique name, so drystone ignores the duplicate for as long as it keeps that
+// name. If a relay cannot enqueue the jobs, it may give their rows back: it shortens their lease,
+// so that any relay can retry them soon.
 //
 // The package works with any driver for database/sql, and with the transactions of pgx. It needs
 // PostgreSQL 13 or later, and is tested with 13, 15 and 18.

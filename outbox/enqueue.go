@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	// maxDuration is ten years, which is drystone's limit for a delay and for a kept name.
+	// maxDuration is ten years, which is drystone's limit for a delay, and for how long it keeps a
+	// job's unique name.
 	maxDuration = 3653 * 24 * time.Hour
 
 	maxStackBytes = 512
 )
 
-// insertPlain fits the table of release 0.10 too.
+// insertPlain inserts a job without Unique or Delay. It also works on the table of release 0.10.
 const insertPlain = `INSERT INTO {table} (stack, job, run_at) VALUES ($1, $2, $3)`
 
 // insertWithOptions counts a delay from clock_timestamp(). The result of now() would be the start
@@ -28,10 +29,10 @@ const insertWithOptions = `
 	VALUES ($1, $2, coalesce($3, clock_timestamp() + make_interval(secs => $4)), $5,
 		nullif($6, ''), $7)`
 
-// Enqueue inserts a job for the queue q into the table outbox, and calls no node. The job is
-// enqueued if, and only if, the transaction of exec commits. Pass tx.ExecContext of database/sql,
-// or tx.Exec of pgx. The same method of a database or a pool fits too, but is not a transaction: it
-// commits the job at once.
+// Enqueue inserts a job for the queue q into the table outbox, and contacts no drystone node. The
+// job is enqueued if, and only if, the transaction of exec commits. As exec, pass tx.ExecContext of
+// database/sql, or tx.Exec of pgx. The same method of a database or a pool is accepted too, but it
+// runs outside any transaction of yours, and commits the job at once.
 //
 // The options are those of [client.Jobs.Enqueue], and take effect when a [Relay] moves the row.
 // Until then, Get and Cancel do not find the job. Delay counts from the insert, on the database's
@@ -39,12 +40,12 @@ const insertWithOptions = `
 //
 // A job without Unique is enqueued once, within the bounds of [Relay.Keep]. A job with Unique is
 // deduplicated only by that name. If a relay crashes during its batch, misses a reply or cannot
-// delete the row, such a job may be enqueued again, unless its Keep outlasts the relay's lease and
-// the outage.
+// delete the row, a job with Unique may be enqueued again, unless its option Keep outlasts the
+// relay's lease and the outage.
 //
 // Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if the job cannot
 // be encoded as JSON, if the options are invalid or have WriteOptions or a Group, or if a name has
-// a NUL or is not UTF-8. Any other error wraps that of exec; roll the transaction back then.
+// a NUL or is not UTF-8. Any other error wraps the error of exec; roll the transaction back then.
 func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
 	q *client.Jobs[T], job T, o client.EnqueueOptions,
 ) error {

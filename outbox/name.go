@@ -16,7 +16,7 @@ const (
 type tableName struct {
 	schema string // "" if the search_path finds the table
 	table  string
-	sql    string // the name as a statement has it
+	sql    string // the name as it is written in an SQL statement
 }
 
 var defaultName = tableName{table: "outbox", sql: "outbox"}

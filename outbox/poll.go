@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	pollInterval = 100 * time.Millisecond // of an idle relay
+	pollInterval = 100 * time.Millisecond // how often an idle relay polls
 
 	// The bounds of poller.commitWait.
 	minCommitWait = 100 * time.Microsecond
@@ -53,7 +53,7 @@ func (p *poller) close() {
 	pollers.all = slices.DeleteFunc(pollers.all, func(other *poller) bool { return other == p })
 }
 
-// reportInsert wakes the pollers of a table. It never waits for one.
+// reportInsert wakes the pollers of a table. It never blocks on a busy poller.
 func reportInsert(table tableName) {
 	pollers.RLock()
 	defer pollers.RUnlock()
@@ -67,7 +67,7 @@ func reportInsert(table tableName) {
 	}
 }
 
-// wait returns when the next poll is due, or when ctx ends. It takes the number of jobs that the
+// wait returns when the next poll is due, or when ctx ends. moved is the number of jobs that the
 // last poll has moved.
 func (p *poller) wait(ctx context.Context, moved int) {
 	wasExpected := p.backoff > 0
@@ -84,7 +84,8 @@ func (p *poller) wait(ctx context.Context, moved int) {
 		p.backoff = 0
 		p.waitForInsert(ctx)
 	}
-	// The next poll looks for the rows of all inserts so far.
+	// The next poll covers all inserts that were reported so far, so consume a pending report, and
+	// expect its row.
 	select {
 	case <-p.inserts:
 		p.backoff = max(p.backoff, p.commitWait)
@@ -92,8 +93,9 @@ func (p *poller) wait(ctx context.Context, moved int) {
 	}
 }
 
-// adjustCommitWait follows a poll that has found an expected row. Its two factors make about seven
-// in ten first polls succeed, however fast the database is.
+// adjustCommitWait adapts commitWait after a poll has found an expected row. If that was the first
+// poll after the insert, commitWait shrinks by a quarter, and otherwise it doubles. With these two
+// factors, about seven in ten first polls succeed, however fast the database is.
 func (p *poller) adjustCommitWait() {
 	if p.backoff == p.commitWait {
 		p.commitWait = max(p.commitWait*3/4, minCommitWait)

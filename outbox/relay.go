@@ -20,8 +20,9 @@ const (
 	// errorBackoff is the wait after an error, if the relay has moved nothing.
 	errorBackoff = time.Second
 
-	// After a stop, a batch may still be sent for sendGrace. After a stop or the end of the lease, its
-	// rows may still be deleted, marked or given back for cleanupGrace.
+	// After the relay's context has ended, the relay may go on sending its batch for sendGrace. After
+	// the context or the lease has ended, it may go on deleting the batch's rows, marking them as
+	// invalid or giving them back for cleanupGrace.
 	sendGrace    = time.Second
 	cleanupGrace = 5 * time.Second
 )
@@ -34,11 +35,12 @@ type Relay struct {
 	// Client needs a token that may write to all stacks in the table.
 	Client *client.Client
 
-	// Keep is how long drystone keeps the name of a job that has no Unique of its own, after the job
-	// is due. Within that time, a row that is sent twice is enqueued once, so Keep must outlast the
-	// time that a row may stay in the table: Lease, a backlog, and any outage, partition or time at
-	// the quota. Each kept name counts about 136 bytes towards the quota. Zero means an hour, and the
-	// maximum is ten years.
+	// Keep applies to a job that has no Unique of its own, and gets its row's ID as its unique name.
+	// It is how long drystone keeps that name after the job is due. Within that time, a row that is
+	// sent twice is enqueued once. So Keep must outlast the time that a row may stay in the table:
+	// Lease, a backlog, and any outage, partition or time during which the cluster is at its quota.
+	// Each kept name counts about 136 bytes towards the quota. Zero means an hour, and the maximum is
+	// ten years.
 	Keep time.Duration
 	// Lease is the timeout of a batch, after which any relay retries its rows. Zero means 30 s.
 	Lease time.Duration
@@ -82,16 +84,19 @@ func (r Relay) log(ctx context.Context, err error) {
 		"error", err, "retry_within", cmp.Or(r.Lease, defaultLease))
 }
 
-// Move moves one batch of each stack, so that a stack that fails or has a backlog blocks no other.
-// A batch has at most 128 rows, and 4 MiB plus one row. If ctx ends, Move treats its batch as
-// [Relay.Run] does, and begins no other.
+// Move moves one batch of each stack, so that a stack that fails or has a backlog blocks no other
+// stack. A batch has at most 128 rows, and at most 4 MiB plus one row. If ctx ends, Move finishes
+// or gives back its current batch as [Relay.Run] does, and begins no other batch.
 //
-// It returns the number of jobs that drystone has confirmed, including duplicates, and also with an
-// error. The error joins those of all stacks. Their rows stay in the table, and any relay may retry
-// them after half a second. Rows that may fail again wait for the whole Lease, so that later rows
-// pass them: the rows of a stack that is forbidden or whose name holds another type, a row that
-// cannot be read, and rows that are refused for their size or content. A row whose job drystone
-// refuses as invalid is marked in the column error instead, and is skipped until that is NULL.
+// Move returns the number of jobs that drystone has confirmed, including duplicates. It returns
+// that number also with an error, which joins the errors of all stacks.
+//
+// The rows that have failed stay in the table, and any relay may retry them after half a second.
+// Rows that may fail again wait for the whole Lease instead, so that later rows can overtake them.
+// These are the rows of a stack that is forbidden or whose name holds another type, a row that
+// cannot be read, and rows that are refused for their size or content. If drystone refuses a row's
+// job as invalid, the row is instead marked in the column error, and is skipped until that column
+// is NULL.
 func (r Relay) Move(ctx context.Context) (moved int, err error) {
 	t, err := r.prepare()
 	if err != nil {
@@ -131,7 +136,7 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 			failures = errors.Join(failures, fmt.Errorf("stack %q: %w", stack, err))
 		}
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unauthenticated" {
-			break // each further stack would only have a batch claimed and given back
+			break // the batches of the other stacks would only be claimed and given back
 		}
 	}
 	return moved, failures
@@ -140,10 +145,12 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 // moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows. It gives back
 // the rows that remain, unless they may be the cause of the failure.
 func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved int, failures error) {
-	// A request that a stop cancelled could still take effect, and its retry could then double a job.
+	// Let the request outlive stop for a moment. A request that was canceled could still take effect,
+	// and its retry could then enqueue a job twice.
 	ctx, cancel := withGrace(stop, sendGrace, r.Lease)
 	defer cancel()
-	// Without a grace, a batch that outlasts its lease would be sent from its start, again and again.
+	// Let the cleanup outlive the lease. Otherwise the confirmed rows of a batch that outlasts its
+	// lease would not be deleted, and the batch would be sent from its start, again and again.
 	cleanup, cancelCleanup := withGrace(stop, cleanupGrace, max(r.Lease, r.Lease+cleanupGrace))
 	defer cancelCleanup()
 
@@ -161,7 +168,7 @@ func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved in
 		moved += len(confirmed)
 		failures = errors.Join(failures, err, t.delete(cleanup, idsOf(batch[:len(confirmed)])))
 		refusal, isRefused := errors.AsType[*client.Error](err)
-		if !isRefused || refusal.Step <= len(confirmed) { // no unconfirmed job is to blame
+		if !isRefused || refusal.Step <= len(confirmed) { // the error names no unconfirmed job
 			claimed.ids = idsOf(rowsToRelease(batch[len(confirmed):], err, stop.Err() != nil))
 			return moved, errors.Join(failures, t.release(cleanup, claimed))
 		}
@@ -181,8 +188,9 @@ func (r Relay) optionsOf(job row) client.EnqueueOptions {
 	return o
 }
 
-// withGrace returns a context that ends some time after ctx, or after a timeout if that is sooner.
-// It ends with the same error as ctx, because callers tell a deadline from a shutdown by that.
+// withGrace returns a context that ends grace later than ctx, or after timeout if that is sooner.
+// It ends with the same error as ctx, because callers use that error to distinguish a deadline from
+// a shutdown.
 func withGrace(ctx context.Context, grace, timeout time.Duration) (context.Context, func()) {
 	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline && time.Until(deadline) < timeout-grace {

@@ -8,7 +8,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// largeJobBytes is the size above which a job may be too large for a proxy or a narrow link.
+// largeJobBytes is the size above which a job may be too large for a proxy or a slow connection.
 const largeJobBytes = 64 << 10
 
 // rowsToRelease returns the unconfirmed rows that a relay gives back after an enqueue has failed.
@@ -24,8 +24,8 @@ func rowsToRelease(unconfirmed []row, err error, isStopped bool) []row {
 	small := slices.DeleteFunc(slices.Clone(unconfirmed), func(job row) bool {
 		return len(job.RawMessage) > largeJobBytes
 	})
-	// A proxy may close the connection at a large request, or fail to buffer it, and a narrow link may
-	// not carry it in time. Size is not the cause if the jobs were never sent.
+	// A proxy may close the connection at a large request, or fail to buffer it, and a slow connection
+	// may not carry it in time. Size is not the cause if the jobs were never sent.
 	isUnanswered := failure.Code == client.CodeNoAnswer && !errors.Is(err, client.ErrNotApplied)
 	isCutOff := isUnanswered || failure.Status == http.StatusRequestTimeout ||
 		failure.Status == http.StatusInternalServerError
@@ -40,8 +40,8 @@ func rowsToRelease(unconfirmed []row, err error, isStopped bool) []row {
 	return unconfirmed
 }
 
-// isLasting reports whether a node or a proxy may have refused a request for its stack or its jobs.
-// Any relay would then get the same refusal, until an operator acts.
+// isLasting reports whether a node or a proxy may have refused a request because of its stack or
+// its jobs. Any relay would then get the same refusal, until an operator acts.
 func isLasting(refusal *client.Error) bool {
 	switch refusal.Code {
 	case "forbidden", "wrong_type":

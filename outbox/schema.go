@@ -5,10 +5,10 @@ import "strings"
 // Schema is one SQL statement that creates the table outbox, or extends the table of release 0.10
 // and keeps its rows. Any number of hosts may execute it at each start.
 //
-// On a current table, it blocks no insert. To extend a table, it needs a moment at which all
-// transactions that use the table end within 750 ms. It retries every 2 s until then, and delays
-// each insert by at most those 750 ms. It fails, and changes nothing, if an unrelated table has the
-// name; use [SchemaOf] then.
+// If the table is up to date, the statement blocks no insert. To extend a table, it needs a moment
+// at which all transactions that use the table end within 750 ms. It retries every 2 s until then,
+// and delays each insert by at most those 750 ms. It fails, and changes nothing, if an unrelated
+// table has the name outbox; use [SchemaOf] then.
 //
 // The table is a stored format, which later releases only extend. A row with only stack and job is
 // valid, so a program in any language can insert one.

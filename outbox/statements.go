@@ -2,9 +2,10 @@ package outbox
 
 // The statements of a relay. tableName.expand replaces {table}.
 //
-// Their plans must use an index for a large table, whatever the statistics say. If ANALYZE has last
-// seen an empty table, as it usually has, PostgreSQL expects one row at any size. It would then
-// read all rows for min(stack), and compare all pairs of rows for a join, so they have neither.
+// The statements' plans must use an index for a large table, whatever the statistics say. If
+// ANALYZE has last seen an empty table, as it usually has, PostgreSQL expects one row at any size.
+// It would then read all rows for min(stack), and compare all pairs of rows for a join. So the
+// statements avoid both constructs.
 
 // hasID selects the rows whose IDs are in the array $1. The subquery hides the array's length from
 // the planner, which would otherwise scan 30,000 rows rather than look up 128.
@@ -15,7 +16,8 @@ const hasID = `id = ANY((SELECT $1::uuid[])::uuid[])`
 // row whose name is NULL. The query reads only the first row of each stack. If the table is larger
 // than $1 bytes, it reads no rows, and returns only the size and NULL.
 //
-// A recursive query would hide a table of the same name, so its name is not a valid tableName.
+// The name of a recursive query would hide a table of the same name. So the names in the WITH
+// clause contain a space, which a valid tableName cannot.
 const listStacks = `
 	WITH RECURSIVE "table size" AS (
 		SELECT pg_relation_size('{table}') AS bytes
@@ -35,8 +37,9 @@ const listStacks = `
 // reaches 4 MiB. It returns their IDs, and the end of the lease in Unix microseconds. It keeps no
 // cursor, because transactions commit out of order.
 //
-// Its commit waits for the disk even if synchronous_commit is off. That also flushes the earlier
-// commits of its rows, which a crash could otherwise undo after their jobs were sent.
+// The statement's commit waits for the disk even if synchronous_commit is off. That also flushes
+// the earlier commits that inserted the claimed rows, which a crash of the database could otherwise
+// undo after their jobs were sent.
 const claimRows = `
 	WITH oldest AS (
 		SELECT id, bytes, claim_at FROM {table}
@@ -55,14 +58,15 @@ const claimRows = `
 	WHERE set_config('synchronous_commit',
 		replace(current_setting('synchronous_commit'), 'off', 'local'), true) IS NOT NULL`
 
-// readRows works on both formats of the table. A column that the table of release 0.10 lacks
-// resolves to the column of the outer query. PostgreSQL resolves the names again after a migration,
-// so a running relay sees the new columns at once, and the result keeps its type.
+// readRows reads the rows whose IDs are in $1, in that order. It works on the current table and on
+// the table of release 0.10. A column that the older table lacks resolves to the column of the same
+// name in the subquery "absent". PostgreSQL resolves the names again after a migration, so a
+// running relay sees the new columns at once, and the result keeps its type.
 //
-// It returns run_at as numbers, because some settings of DateStyle keep a driver from reading a
-// timestamp: the milliseconds that remain, the Unix second, and the microseconds within that. One
-// number would be a rounded float in PostgreSQL 13. keep_ms is bounded so that it fits a
-// time.Duration, and stays invalid if it was invalid.
+// Some settings of DateStyle keep a driver from reading a timestamp. So the statement returns
+// run_at as three numbers: the milliseconds that remain, the Unix second, and the microseconds
+// within that second. A single number for the time would be a rounded float in PostgreSQL 13.
+// keep_ms is clamped so that it fits a time.Duration, and stays invalid if it was invalid.
 const readRows = `
 	SELECT batch.*
 	FROM (SELECT NULL::text AS unique_name, NULL::bigint AS keep_ms, false AS is_delay) absent,
@@ -75,9 +79,10 @@ const readRows = `
 		FROM {table} WHERE ` + hasID + `
 	) batch ORDER BY array_position($1::uuid[], id)`
 
-// releaseRows shortens the lease that ends at $2, as claimRows has returned it. A row with another
-// claim_at belongs to another relay by now. The remaining 500 ms are less than errorBackoff, so a
-// healthy relay retries the rows before the one that has failed.
+// releaseRows shortens the lease of the rows in $1 to at most 500 ms from now. $2 is the end of the
+// lease, as claimRows returned it; a row with another claim_at belongs to another relay by now. The
+// 500 ms are less than errorBackoff, so a healthy relay retries the rows before the relay that has
+// failed does.
 const releaseRows = `
 	UPDATE {table} SET claim_at = least(claim_at, now() + interval '500 ms')
 	WHERE ` + hasID + ` AND (extract(epoch FROM claim_at) * 1000000)::bigint = $2::bigint`

@@ -22,7 +22,7 @@ import (
 type table struct {
 	db        *sql.DB
 	name      tableName
-	lease     time.Duration // of a claim, and the timeout of the statement before it
+	lease     time.Duration // how long a claim lasts; also the timeout of listStacks
 	sizeClass int           // the table had fewer than 4^sizeClass bytes at the last poll
 }
 
@@ -41,14 +41,15 @@ type row struct {
 
 const cannotRead = "cannot read the outbox, whose jobs stay there"
 
-// text returns a statement as the driver gets it.
+// text returns the SQL to send for a statement: with the table's name filled in, and preceded by
+// the comment that holds the size class.
 func (t *table) text(statement string) string {
 	return fmt.Sprintf("/* size %d */ %s", t.sizeClass, t.name.expand(statement))
 }
 
-// listStacks returns the stacks that have a row to claim. That takes one statement, or another if
-// the table has outgrown its size class. With an error, it returns the stacks that it has read,
-// because PostgreSQL may be unable to send the name of a later stack.
+// listStacks returns the stacks that have a row to claim. That takes one statement, which is
+// executed again if the table has outgrown its size class. Even with an error, listStacks returns
+// the stacks that it has read, because PostgreSQL may be unable to send the name of a later stack.
 func (t *table) listStacks(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.lease)
 	defer cancel()
@@ -99,7 +100,7 @@ func (t *table) claim(ctx context.Context, stack string) (c claim, err error) {
 	return c, nil
 }
 
-// read returns the rows with some IDs, in that order.
+// read returns the rows with the given IDs, in the order of ids.
 func (t *table) read(ctx context.Context, ids []string) (batch []row, err error) {
 	rows, err := t.db.QueryContext(ctx, t.text(readRows), formatArray(ids))
 	if err != nil {
@@ -117,8 +118,9 @@ func (t *table) read(ctx context.Context, ids []string) (batch []row, err error)
 }
 
 // readEach reads rows one by one, after they could not be read together. It leaves out each row
-// that fails, and names it in the error. If the statement also fails without a row, the cause is
-// not in the rows. It then returns the remaining IDs as unread, and the caller gives them back.
+// that fails, and names it in the error. If the statement also fails for an empty list of IDs, the
+// cause is not in the rows. readEach then returns the remaining IDs as unread, and the caller gives
+// those rows back.
 func (t *table) readEach(ctx context.Context, ids []string) (
 	batch []row, unread []string, failures error,
 ) {
