@@ -35,7 +35,7 @@ type Schedule struct {
 	Next    drystone.Map[slot, bool]            // the next run of each job
 	Now     time.Time                           // when the timer last ran
 	Claimed *Run                                // the run that is being delivered, if any
-	Token   uint64                              // the highest that has asked for a run
+	Token   uint64                              // the highest fencing token that Claim has received
 }
 
 // Add adds a job, which is first due after one period.
@@ -48,7 +48,7 @@ func (s *Schedule) Add(ctx *drystone.Context, job Job) (drystone.None, error) {
 	return nil, nil
 }
 
-// slot orders the runs by their due times.
+// slot is the key of a job's next run in Schedule.Next. It orders the runs by their due times.
 type slot struct {
 	Due time.Time
 	Job string

@@ -1,5 +1,6 @@
-// Package outbox has the API of the example that release 0.10 offered for copying. The folder
-// orders has a small service that uses its successor. The module test/outbox tests both.
+// Package outbox keeps the API of the example that release 0.10 offered for copying. The folder
+// orders has a small service that uses the package which replaces this example. The module
+// test/outbox tests both.
 //
 // Deprecated: Use the package github.com/drystone-store/drystone/outbox.
 package outbox

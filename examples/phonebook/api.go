@@ -64,7 +64,8 @@ func (a api) get(r *http.Request, _ []byte) (string, error) {
 	return number + "\n", nil
 }
 
-// put responds with the previous number. A retry with the same Idempotency-Key is applied once.
+// put sets a name's number, and responds with the previous number. A request that is retried with
+// the same Idempotency-Key is applied once.
 func (a api) put(r *http.Request, number []byte) (string, error) {
 	c := change{Name: r.PathValue("name"), Number: string(number)}
 	previous, err := a.commands.ProposeOnce(r.Context(), r.Header.Get("Idempotency-Key"), c.encode())
@@ -93,7 +94,7 @@ func (a api) importAll(r *http.Request, body []byte) (string, error) {
 	return fmt.Sprintln("imported", done), nil
 }
 
-// addMember takes the address of a node that waits.
+// addMember adds the node that is waiting at the peer address in the request's body.
 func (a api) addMember(r *http.Request, address []byte) (string, error) {
 	if _, err := a.commands.Node().AddMember(r.Context(), 0, string(address)); err != nil {
 		return "", err

@@ -42,10 +42,12 @@ func (b *book) follow(commands *drystone.Log) {
 	}
 }
 
-// format is the latest version of commands that this release applies. A command without one has 0.
+// format is the latest format version of commands that this release applies. A command without the
+// field Format has version 0.
 const format = 0
 
-// apply replies with the previous number. It returns an error for a command of a later release.
+// apply executes a command, and replies with the previous number. It returns an error for a command
+// of a later release.
 func (b *book) apply(e *drystone.Entry) error {
 	var c struct {
 		Format int
@@ -56,7 +58,7 @@ func (b *book) apply(e *drystone.Entry) error {
 		return fmt.Errorf("a command has format %d: start a newer release", c.Format)
 	}
 	if err != nil {
-		e.Reply([]byte("bad_command")) // the same in every release
+		e.Reply([]byte("bad_command")) // unlike err, this text is the same in every release
 		return nil
 	}
 	b.mu.Lock()

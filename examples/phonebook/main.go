@@ -86,6 +86,6 @@ func run(ctx context.Context, c config, port net.Listener) error {
 	case err := <-failed:
 		return err
 	case <-ctx.Done():
-		return commands.Close() // a leader first hands over, which needs the port
+		return commands.Close() // a leader first transfers its leadership, which needs the port
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 const day = 24 * time.Hour
 
-// Order is the job of a receipt, and of a reminder.
+// Order is the payload of a receipt job, and of a reminder job.
 type Order struct {
 	ID    string `json:"id"`
 	Email string `json:"email"`
@@ -96,7 +96,7 @@ func (s *Shop) repeatReport(ctx context.Context, o client.WorkOptions) error {
 	return s.client.Repeat(ctx, "reports", client.Daily(0, 0, zone), report, o)
 }
 
-// send returns an error that tells the worker whether to retry, and when.
+// send sends a mail. Its error tells the worker whether to retry the job, and when.
 func (s *Shop) send(ctx context.Context, to, subject string) error {
 	if to == "" {
 		return client.GiveUp(fmt.Errorf("%q has no recipient", subject))

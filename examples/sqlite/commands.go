@@ -35,8 +35,8 @@ const (
 	replyBadCommand     = "bad_command"
 )
 
-// execute runs the SQL of a command. A visit is the name of its page. Every other command begins
-// with the version that has introduced it: /1/migrate, or /1/vote/PAGE/VOTER.
+// execute runs the SQL of a command. The command for a visit is just the name of the page. Every
+// other command begins with the version that introduced it: /1/migrate, or /1/vote/PAGE/VOTER.
 func execute(tx *transaction, command string) (reply string, err error) {
 	var schema int // never cached, because a rollback or a Restore changes it
 	if err := tx.read(&schema, `PRAGMA user_version`); err != nil {
@@ -63,8 +63,8 @@ func execute(tx *transaction, command string) (reply string, err error) {
 	return replyOK, vote(tx, parts[2], parts[3])
 }
 
-// visit returns the page's new count. It works on both schemas, because the migration comes only
-// after all nodes run this release.
+// visit counts a visit, and returns the page's new count. It works on both schemas, because the
+// migration comes only after all nodes run this release.
 func visit(tx *transaction, schema int, page string) (count string, err error) {
 	err = tx.read(&count, `INSERT INTO visits (page, count) VALUES (?, 1)
 		ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count`, page)
@@ -74,8 +74,8 @@ func visit(tx *transaction, schema int, page string) (count string, err error) {
 	return count, err
 }
 
-// vote leaves its checks to the constraints: the page exists and has a vote left, and the voter has
-// not voted for it before.
+// vote records a vote. It leaves its checks to the schema's constraints: the page exists and has a
+// vote left, and the voter has not voted for it before.
 func vote(tx *transaction, page, voter string) error {
 	err := tx.exec(`UPDATE visits SET votes_left = votes_left - 1 WHERE page = ?`, page)
 	if err != nil {

@@ -66,8 +66,8 @@ func (s server) routes() http.Handler {
 	return mux
 }
 
-// proposeVote proposes nothing before the migration, because the command would stop the nodes that
-// still run the older release.
+// proposeVote proposes a vote, but only after the migration. Before it, the command would stop the
+// nodes that still run the older release.
 func (s server) proposeVote(r *http.Request) ([]byte, error) {
 	if err := s.commands.Sync(r.Context()); err != nil {
 		return nil, err

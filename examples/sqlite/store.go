@@ -28,9 +28,9 @@ func openStore(path string) *store {
 	return &store{path: path, db: db}
 }
 
-// open uses WAL mode, in which a reader keeps its view while writes go on. With less than
-// synchronous=FULL, a power cut could undo a commit. open never migrates: the nodes start at
-// different points of the log, so their databases would differ.
+// open opens the database in WAL mode, in which a reader keeps its view while writes go on. With
+// less than synchronous=FULL, a power cut could undo a commit. open never migrates the schema: the
+// nodes start at different points of the log, so their databases would differ.
 func open(path string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(WAL)"+
 		"&_pragma=synchronous(FULL)&_pragma=foreign_keys(ON)")
@@ -67,7 +67,7 @@ func (s *store) apply(commands *drystone.Log) {
 			if err = tx.begin(s.db); err == nil {
 				var reply string
 				reply, err = tx.apply(string(e.Command))
-				e.Reply([]byte(reply)) // no caller gets it after Fail
+				e.Reply([]byte(reply)) // the caller does not get this reply if Fail follows
 			}
 		}
 		if err != nil {
@@ -76,8 +76,8 @@ func (s *store) apply(commands *drystone.Log) {
 	}
 }
 
-// freeze passes on a function that writes the database's file as it is now, page by page. The node
-// lets that function return before any restore.
+// freeze calls pass with a function that writes the database's file as it is now, page by page. The
+// node waits for that function to return before any restore.
 func (s *store) freeze(pass func(write func(io.Writer) error)) error {
 	view, err := s.db.Begin()
 	if err != nil {
@@ -148,7 +148,7 @@ func writeFile(path string, from io.Reader) error {
 	if err != nil {
 		return err
 	}
-	const piece = 4 << 20 // one sync of it all would make the log wait for seconds
+	const piece = 4 << 20 // a single sync of the whole file would stall the log for seconds
 	for n := int64(piece); n == piece && err == nil; {
 		if n, err = io.Copy(file, io.LimitReader(from, piece)); err == nil {
 			err = file.Sync()
@@ -157,8 +157,8 @@ func writeFile(path string, from io.Reader) error {
 	return errors.Join(err, file.Close())
 }
 
-// closeWithoutWAL leaves a database in one file. SQLite merges and deletes the WAL when its last
-// connection closes.
+// closeWithoutWAL closes db, and checks that the whole database is in the one file at path. SQLite
+// merges and deletes the WAL when its last connection closes.
 func closeWithoutWAL(db *sql.DB, path string) error {
 	if err := db.Close(); err != nil {
 		return err
@@ -182,7 +182,8 @@ func (s *store) position() (position []byte) {
 	return position
 }
 
-// read sees only what a Flush has committed, because it uses another connection than the loop.
+// read runs a query, and scans its one value. It sees only the changes that a Flush has committed,
+// because it does not use the loop's connection.
 func (s *store) read(into any, query string, args ...any) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -16,7 +16,7 @@ var errDeferredKey = errors.New("a deferred foreign key is violated")
 // commands, so no command's outcome may depend on which others share its transaction.
 type transaction struct {
 	conn     *sql.Conn // nil while no transaction is open
-	accepted []string  // see undo
+	accepted []string  // the commands that have succeeded, which undo may have to run again
 }
 
 // begin opens the transaction, unless it is open.
@@ -30,8 +30,9 @@ func (tx *transaction) begin(db *sql.DB) (err error) {
 	return tx.exec(`BEGIN IMMEDIATE`)
 }
 
-// apply runs a command under a savepoint. A constraint refuses the command on every node alike, so
-// that is a reply. Any other error, such as a full disk, may be local, and must stop the node.
+// apply runs a command under a savepoint. A violated constraint refuses the command on every node
+// alike, so apply reports it in the reply. Any other error, such as a full disk, may be local to
+// this node, and must stop it.
 func (tx *transaction) apply(command string) (reply string, err error) {
 	if err := tx.exec(`SAVEPOINT command`); err != nil {
 		return "", err
@@ -75,7 +76,7 @@ func (tx *transaction) undo() error {
 		return nil
 	}
 	// ON CONFLICT ROLLBACK and RAISE(ROLLBACK) end the whole transaction, so the earlier commands must
-	// run again. BEGIN fails if the transaction is still open, and so had another problem.
+	// run again. If the transaction is still open, undoErr has another cause, and BEGIN fails.
 	if err := tx.exec(`BEGIN IMMEDIATE`); err != nil {
 		return errors.Join(undoErr, err)
 	}
