@@ -47,13 +47,14 @@ import (
 // the test binary starts again, and runs this test up to the call of CheckLoop. A package with a
 // TestMain does not get this check, because a second run of it could disturb the first.
 //
-// CheckLoop finds only what the commands bring out. Give it each kind of command, with several keys
-// and with deletions. If the replies do not show the whole state, call [Copy.CompareState]. All
-// copies share one process, so a reply with the host's name or an environment variable passes.
+// CheckLoop finds only the bugs that the commands expose. Give it each kind of command, with
+// several keys and with deletions. If the replies do not show the whole state, call
+// [Copy.CompareState]. All copies share one process, so CheckLoop does not notice a reply that
+// depends on the host's name or on an environment variable.
 //
 // Some copies run in a bubble of [testing/synctest]. So run must create the channels and goroutines
 // that it uses, and release them with defer, not with t.Cleanup. Other copies run while
-// [time.Local] is changed, which CheckLoop leaves out in a parallel test.
+// [time.Local] is changed; in a parallel test, CheckLoop does not change it.
 func CheckLoop[C ~string | ~[]byte](t *testing.T, run func(*Copy), commands ...C) {
 	t.Helper()
 	var log [][]byte
@@ -73,7 +74,8 @@ func CheckLoop[C ~string | ~[]byte](t *testing.T, run func(*Copy), commands ...C
 }
 
 // Copy is one start of one copy of the state in [CheckLoop]. Call exactly one of its methods
-// OpenLog and OpenDiskLog. Their log has no node, so its methods that propose, Sync and Node panic.
+// OpenLog and OpenDiskLog. The log that they return has no node, so its methods Sync and Node
+// panic, as do its methods that propose commands.
 type Copy struct {
 	// Dir is the directory for the copy's files. It is empty at first, and kept across a restart.
 	// On Linux it is in /dev/shm, unless that has less than 1 GiB or TMPDIR is set.

@@ -18,16 +18,18 @@ func (s *Store) Now() time.Time {
 }
 
 // Advance moves the store's clock forward by d, in one jump. When it returns, the delayed jobs that
-// fell due are waiting or with a worker, and the keys, locks, kept names and leases that expired
-// are gone. Advance does not wait until workers have run those jobs; WaitIdle does. A backoff
-// begins at the new time, so each retry of a job needs an Advance of its own.
+// fell due are waiting or with a worker. The keys, locks and leases that expired are gone, and so
+// are the unique names of jobs whose EnqueueOptions.Keep has ended. Advance does not wait until
+// workers have run the due jobs; WaitIdle does. A backoff begins at the new time, so each retry of
+// a job needs an Advance of its own.
 //
 // If the jump would end the lease of a job that a worker is running, Advance first gives that job a
-// second of real time to finish. After that it logs the job, which is then delivered again. It does
-// not wait for a lease without a worker's label, such as one from Client.Reserve.
+// second of real time to finish. After that, Advance names the job in the test's log, and the job
+// is delivered again. Advance does not wait for a lease without a worker's label, such as a lease
+// from Client.Reserve.
 //
-// A jump by the TTL of a held lock ends that lock, without a log line. Another caller can then take
-// it before the holder's context has ended.
+// A jump as long as the TTL of a held lock ends that lock, without a log line. Another caller can
+// then take the lock before the holder's context has ended.
 //
 // WorkOptions.JobTimeout and the timeouts of requests, such as that of a blocking pop, go by real
 // time. A negative d fails the test.
@@ -51,8 +53,8 @@ func (s *Store) Advance(d time.Duration) {
 	}
 }
 
-// tryAdvance moves the clock. Unless it is forced, it returns false if that may end the lease of a
-// running job.
+// tryAdvance moves the clock forward by d, and reports whether it did. Unless isForced is true, it
+// leaves the clock unchanged if the jump might end the lease of a running job.
 func (s *Store) tryAdvance(ctx context.Context, d time.Duration, isForced bool) (bool, error) {
 	s.t.Helper()
 	queues, index, err := s.listQueues(ctx)

@@ -24,7 +24,8 @@ const (
 	waitTimeout = 30 * time.Second
 	// pollInterval is how often New, Advance and WaitIdle check the store.
 	pollInterval = time.Millisecond
-	// stallTimeout keeps the node leading while a busy machine or a debugger holds its process.
+	// stallTimeout is the node's disk timeout. It is long, so that the node keeps leading while a busy
+	// machine or a debugger stalls the process.
 	stallTimeout = 24 * time.Hour
 	// segmentBytes is small, because a node reserves a whole log segment on disk.
 	segmentBytes = 1 << 20
@@ -39,7 +40,7 @@ type Store struct {
 	redisAddr string
 	advanced  atomic.Int64 // the sum of all calls of Advance, as a time.Duration
 
-	idleTimeout, jobGrace time.Duration // are fields for this package's tests
+	idleTimeout, jobGrace time.Duration // fields, so that this package's tests can change them
 }
 
 // New starts an empty store with the default settings, and returns when it takes writes. The store
@@ -121,8 +122,9 @@ func (s *Store) stop() {
 // the test ends.
 func (s *Store) Client() *client.Client { return s.client }
 
-// Options returns the options of Client, for a test that needs another client, as with a Logger.
-// Their Now is the store's clock, so Client.Repeat follows Advance.
+// Options returns the options with which Client was created, for a test that needs another client,
+// for example a client with a Logger. Their field Now is the store's clock, so Client.Repeat
+// follows Advance.
 func (s *Store) Options() client.Options {
 	return client.Options{Endpoints: []string{s.HTTPAddr()}, Fixed: true, Now: s.Now}
 }
