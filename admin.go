@@ -15,22 +15,24 @@ func (n *Node) Members(ctx context.Context) (client.Members, error) {
 	return n.calls.Members(ctx, client.ReadOptions{})
 }
 
-// AddMember adds the node that waits at the address peer: one that was started with [Options.Join]
-// and an empty Cluster. It is a learner when the call returns, and votes once it has caught up. If
-// id is 0, the node keeps its own ID, or gets one if it has only a name; the result's Added has the
-// ID. A call for a node that is a member changes nothing. The code is "member_exists"
-// ([client.CodeMemberExists]) if another data directory has the ID or the name.
+// AddMember adds the node that is waiting at the address peer. A node waits if it was started with
+// [Options.Join] and an empty Cluster. The node is a learner when the call returns, and votes once
+// it has caught up. If id is 0, the node keeps its own ID, or is assigned an ID if it has only a
+// name; the result's Added field has the ID. A call for a node that is already a member changes
+// nothing. The error code is "member_exists" ([client.CodeMemberExists]) if another data directory
+// has the ID or the name.
 //
-// For any other node, AddMember only reserves the ID. Such a node also joins without this call, and
-// the code is then "member_exists". peer must be reachable, or "" if the node does not run yet.
+// For a node that is not waiting, AddMember only reserves the ID. Such a node also joins without
+// this call, and if it has done so, the error code is "member_exists". peer must be reachable, or
+// be "" if the node does not run yet.
 //
 // Timeout and other errors are those of [Node.Members].
 func (n *Node) AddMember(ctx context.Context, id uint64, peer string) (client.Members, error) {
 	return n.calls.AddMember(ctx, id, peer)
 }
 
-// PromoteMember makes a learner or non-voter that has caught up a voter. Timeout and errors are
-// those of [Node.Members].
+// PromoteMember promotes a learner or non-voter to a voter. The member must have caught up. Timeout
+// and errors are those of [Node.Members].
 func (n *Node) PromoteMember(ctx context.Context, id uint64) (client.Members, error) {
 	return n.calls.PromoteMember(ctx, id)
 }
@@ -49,8 +51,9 @@ func (n *Node) RemoveMember(ctx context.Context, id uint64) (client.Members, err
 	return n.calls.RemoveMember(ctx, id)
 }
 
-// TransferLeadership makes the voter with the ID to the leader, or, if to is 0, the other voter
-// with the most up-to-date log. Timeout and errors are those of [Node.Members].
+// TransferLeadership transfers the leadership to the voter whose ID is the argument to. If that is
+// 0, it picks the other voter with the most up-to-date log. Timeout and errors are those of
+// [Node.Members].
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) (client.Members, error) {
 	return n.calls.TransferLeadership(ctx, to)
 }

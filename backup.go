@@ -77,7 +77,8 @@ func (n *Node) tryBackup(ctx context.Context, w io.Writer) (refusal *Error, err 
 	return nil, nil
 }
 
-// explainBackupError adds the node's part in the failure of a backup.
+// explainBackupError returns a clearer error if the node has caused the failure of a backup, by
+// stopping or by restoring a snapshot. Otherwise it returns err.
 func (n *Node) explainBackupError(err error) error {
 	switch {
 	case n.running.Err() != nil && !errors.Is(err, ErrClosed):

@@ -20,20 +20,22 @@ const bootstrapTimeout = 10 * time.Second
 // their names, and get their IDs in the order of the sorted addresses, so set [Options.Name] and
 // leave ID at 0. All of them must run a release that has Bootstrap.
 //
-// Bootstrap returns nil when the node is a member; the cluster may have no leader yet. A node that
-// is a member already returns at once, and takes the addresses as hints, like [Options.Cluster]. So
-// if a member calls it with the nodes that it has discovered, all members may move at once.
+// Bootstrap returns nil when the node is a member; the cluster may have no leader yet. If the node
+// is a member already, Bootstrap returns at once, and uses the addresses as hints for finding the
+// other members, like [Options.Cluster]. So if a member calls Bootstrap with the nodes that it has
+// discovered, all members may change their addresses at once.
 //
-// The call waits until the deadline of ctx, or for 10
-// seconds if there is none, and the error then wraps that of ctx. It fails earlier if another
-// founder has a different list, or if a listed node belongs to a cluster already. The error says
-// what to do, and a retry is always safe.
+// The call waits until the deadline of ctx, or for 10 seconds if there is none, and the error then
+// wraps the context's error. The call fails earlier if another founder has a different list, or if
+// a listed node belongs to a cluster already. The error says what to do, and a retry is always
+// safe.
 //
-// Until all listed nodes have the same list, a later call may bring another one. Without such a
-// call, a list that another founder shares stays on offer while the node runs. Once all have the
-// list, the node stores it. From then on the node takes no other list and no [Node.AddMember], and
-// it goes on to form that cluster even after the call has failed, or after a restart. So two lists
-// that share a node form at most one cluster.
+// Until all listed nodes have the same list of addresses, a later call may replace this node's
+// list. Without such a call, the node keeps offering a list that another founder shares, for as
+// long as the node runs. Once all listed nodes have the list, the node stores it. From then on the
+// node accepts no other list and no [Node.AddMember], and it goes on to form that cluster even
+// after the call has failed, or after a restart. So two lists that share a node form at most one
+// cluster.
 func (n *Node) Bootstrap(ctx context.Context, peers []string) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc

@@ -16,7 +16,8 @@ func (n *Node) Status() (status client.Status) {
 	call := n.acquireCall(time.Now())
 	s, _ := call.Status(context.Background(), 0) // it fails only while waiting for an index
 	releaseCall(call)
-	// Package client imports nothing of this module, so the two types have only their JSON in common.
+	// Convert through JSON. Package client imports nothing from this module, so client.Status and the
+	// node's own status type share only their JSON encoding.
 	encoded, _ := json.Marshal(s)
 	_ = json.Unmarshal(encoded, &status)
 	return status
@@ -31,8 +32,9 @@ func (n *Node) WriteMetrics(w io.Writer) error {
 }
 
 // Leaders returns an iterator over the leader's node ID and its term, as this node sees them. It
-// yields the current ones at once, and then each change. Both are 0 while no leader is known. A
-// loop that is slow skips to the newest. It ends with ctx, or when the node stops.
+// yields the current ID and term at once, and then each change. Both are 0 while no leader is
+// known. A slow loop skips to the newest values. The iteration ends when ctx ends or the node
+// stops.
 //
 // To do something only on the leader, use [Node.Lead].
 func (n *Node) Leaders(ctx context.Context) iter.Seq2[uint64, uint64] {
@@ -49,9 +51,9 @@ func (n *Node) Leaders(ctx context.Context) iter.Seq2[uint64, uint64] {
 	}
 }
 
-// Lead calls work each time that this node becomes the leader, once it has applied all earlier
-// entries. The context of work is canceled when the node finds that it no longer leads. Lead does
-// not call work again before it has returned, nor twice in one term.
+// Lead calls work each time that this node becomes the leader, once the node has applied all
+// earlier entries. The context of work is canceled when the node finds that it no longer leads.
+// Lead does not call work again before the previous call has returned, nor twice in one term.
 //
 // A leader that is paused or cut off finds out late, so work may run on two nodes for a moment. The
 // fencing token makes that safe: it is higher than that of every earlier leader, also after a
@@ -59,8 +61,9 @@ func (n *Node) Leaders(ctx context.Context) iter.Seq2[uint64, uint64] {
 // is lower than the highest it has seen. It is not comparable with [Context.Op].
 //
 // Lead returns nil when ctx ends or the node stops. If work returns an error before its context is
-// canceled, Lead returns that error. In a service, call it from a worker: see [App.Go]. An error
-// then stops the node, and probably the next leader too, so retry what may pass.
+// canceled, Lead returns that error. In a service, call Lead from a worker: see [App.Go]. An error
+// then stops the node, and probably the next leader too, so work should retry after transient
+// errors.
 func (n *Node) Lead(ctx context.Context, work func(ctx context.Context, token uint64) error) error {
 	for last := uint64(0); ctx.Err() == nil && n.running.Err() == nil; {
 		now, changed := n.server.Node().Leadership()

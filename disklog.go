@@ -18,11 +18,13 @@ import (
 // belongs to another cluster or data directory, the loop first gets an entry with Restore. That may
 // need a repair of the node, in which it copies the data from the leader.
 //
-// Nodes with empty data directories form no new cluster while one of them has a position, because
-// that would erase its state. They stop before any Restore, and [Node.Wait] returns the reason.
+// Nodes with empty data directories do not form a new cluster while one of them has a position,
+// because a new cluster would erase the state of that node's program. The nodes stop before any
+// Restore, and [Node.Wait] returns the reason.
 //
-// If the position is beyond the end of the node's log, as after an older copy of Options.Dir was
-// put back, the node stops at every start, before it takes part and before the loop gets an entry.
+// The position may be beyond the end of the node's log, for example after an older copy of
+// Options.Dir was put back. The node then stops at every start, before it takes part in the cluster
+// and before the loop gets an entry.
 //
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog copies position, and returns an error if it did not come from Entry.Position.
@@ -30,11 +32,14 @@ import (
 // # Backups and repair
 //
 // The node's snapshots hold the position in place of the state. So the command restore cannot
-// rebuild an earlier state from the data directory once the node has taken a snapshot. During
-// [Node.Backup], the function passed to Freeze may produce no output for up to an hour. If it
-// fails, the warning "snapshot_failing" ends after a minute without another attempt. After
-// [Restore], the old databases may stay in place: their positions belong to another cluster, so the
-// nodes replace their content.
+// rebuild an earlier state from the data directory once the node has taken a snapshot.
+//
+// During [Node.Backup], the function passed to Freeze may produce no output for up to an hour. If
+// that function fails, the node has the warning "snapshot_failing", which ends after a minute
+// without another attempt.
+//
+// After [Restore], the old databases may stay in place: their positions belong to another cluster,
+// so the nodes replace their content.
 //
 // A node whose database is lost or outdated copies the state from the leader, which first writes it
 // to a temporary file. A cluster of one node must be restored from a backup instead.
@@ -70,10 +75,10 @@ func OpenDiskLog(o Options, position []byte) (*Log, error) {
 	return l, nil
 }
 
-// Position returns how far the log is applied once this entry is, or nil unless the log was opened
-// with [OpenDiskLog]. Store it in the same transaction as the changes up to this entry, and pass it
-// to OpenDiskLog at the next start. Each command has a position of its own, and so has an entry
-// with Flush or Restore.
+// Position returns the position in the log that the state has reached once this entry is applied.
+// It returns nil unless the log was opened with [OpenDiskLog]. Store the position in the same
+// transaction as the changes up to this entry, and pass it to OpenDiskLog at the next start. Each
+// command has a position of its own, and so has an entry with Flush or Restore.
 //
 // A position is opaque, and has about 2 KiB at most unless the disk is full. It includes the latest
 // replies, so call it after [Entry.Reply], and before the loop's body ends. Each call returns a new

@@ -24,39 +24,40 @@ const startPatience = 3 * time.Second
 
 // loop connects the node to the user's loop over Log.Committed. It implements application.LogLoop.
 //
-// Handing each command to the loop's goroutine would wake two goroutines. So the node hands over
-// the work of applying a whole log entry, and that work calls the loop's body for each command.
+// Handing each command to the loop's goroutine would wake two goroutines per command. So the node
+// hands over a work item: a function that, for example, applies a whole log entry, and calls the
+// loop's body for each of its commands.
 type loop struct {
 	work    chan func()
-	result  chan error // of the work; buffered, because the node may have stopped waiting
+	result  chan error // the work item's error; buffered, as the node may have stopped waiting
 	started atomic.Bool
 	ended   chan struct{} // closed when the user's loop ends, or Close stops waiting for it
 	end     func()        // closes ended, once
 
-	cause atomic.Pointer[error] // of the work that has ended the loop; nil if none has
+	cause atomic.Pointer[error] // the error of the work item that ended the loop, or nil
 
-	failure atomic.Pointer[error] // see stop
+	failure atomic.Pointer[error] // the error that was passed to stop, or nil
 	failing chan struct{}         // closed when failure is set
 	saving  savingBody
 
 	log       *slog.Logger
-	worksDone atomic.Uint32 // see checkReply
-	lateReply sync.Once     // logs that mistake
+	worksDone atomic.Uint32 // counts the finished work items; see checkReply
+	lateReply sync.Once     // logs a reply that comes after the loop's body has ended
 	idleReply sync.Once     // logs a reply to Flush
 
 	// Used only on the loop's goroutine.
 	body    func(*Entry) bool
-	current *Entry  // that the body has; nil between entries
+	current *Entry  // the entry that the body is handling; nil between entries
 	failed  error   // see Fail
-	reply   []byte  // to the current or last entry; its memory is reused for the next
-	entries []Entry // not delivered yet; each is delivered once, so the user may keep it
+	reply   []byte  // the reply to the current or last entry; its memory is reused for the next
+	entries []Entry // allocated in advance; none is reused, so the user may keep an entry
 }
 
-// entriesPerAllocation is small, because an Entry that the user keeps holds its neighbours too.
-// That many entries take less than 1 KiB.
+// entriesPerAllocation is how many Entry values Deliver allocates at a time, in less than 1 KiB. It
+// is small, because an Entry that the user keeps also keeps the rest of its allocation in memory.
 const entriesPerAllocation = 8
 
-// maxIdleReplyBytes is the largest buffer for replies that the loop keeps between two works.
+// maxIdleReplyBytes is the largest reply buffer that the loop keeps between two work items.
 const maxIdleReplyBytes = 1 << 20
 
 func newLoop() *loop {
@@ -82,7 +83,7 @@ func (l *loop) Run(work func()) error {
 	}
 }
 
-// endError says why the loop has ended.
+// endError returns the reason why the loop has ended.
 func (l *loop) endError() error {
 	if cause := l.cause.Load(); cause != nil {
 		return *cause
@@ -103,8 +104,9 @@ func (l *loop) stop(failure error) {
 	}
 }
 
-// opaqueFailure returns the text of stop's error, or nil. It does not wrap that error, which may
-// concern the program's own files, and must not be taken for a failure of the node's disk.
+// opaqueFailure returns a new error with the text of the error that was passed to stop, or nil. It
+// does not wrap that error, which may concern the program's own files, and must not be mistaken for
+// a failure of the node's disk.
 func (l *loop) opaqueFailure() error {
 	if failure := l.failure.Load(); failure != nil {
 		return errors.New((*failure).Error())
@@ -114,8 +116,9 @@ func (l *loop) opaqueFailure() error {
 
 // checkReply reports whether a reply to an entry is in time. It logs each kind of mistake once.
 //
-// A late reply may come from any goroutine, so the count of works is compared first. An atomic
-// l.current would cost two locked instructions for each command.
+// A late reply may come from any goroutine, and reading l.current would then be a data race. So the
+// atomic count of finished work items is compared first. Making l.current atomic instead would cost
+// two locked instructions for each command.
 func (l *loop) checkReply(e *Entry) bool {
 	if e.work != l.worksDone.Load() || e != l.current {
 		l.lateReply.Do(func() {
@@ -176,8 +179,9 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	panic(errLoopEnded)
 }
 
-// endSaving passes on the error of Entry.Fail, after the body of a task that has Fail. If the
-// program has left its loop, the node stops in any case, and that error is the cause.
+// endSaving handles the error, if any, that the loop's body has passed to Entry.Fail during a task
+// with LogTask.Fail. If the program continues its loop (more is true), the error goes to task.Fail.
+// Otherwise the node stops in any case, and the error becomes the cause.
 func (l *loop) endSaving(task application.LogTask, more bool) {
 	switch err := l.saving.end(); {
 	case err != nil && more:
@@ -187,12 +191,12 @@ func (l *loop) endSaving(task application.LogTask, more bool) {
 	}
 }
 
-// savingBody is the run of the loop's body in which Entry.Fail fails only a snapshot. It is safe
-// for concurrent use.
+// savingBody tracks the run of the loop's body for an entry with Save or Freeze, during which
+// Entry.Fail fails only the snapshot, and does not stop the node. It is safe for concurrent use.
 type savingBody struct {
 	mu      sync.Mutex
 	running bool
-	work    uint32 // of the entry; a work has at most one entry with Save or Freeze
+	work    uint32 // Entry.work; a work item has at most one entry with Save or Freeze
 	err     error
 }
 
@@ -204,7 +208,8 @@ func (s *savingBody) begin(e *Entry) {
 	s.err = nil
 }
 
-// fail reports whether the body is running for an entry, and if so records its first error.
+// fail reports whether the body is running for the entry e. If so, it records err, unless it has
+// recorded an error already.
 func (s *savingBody) fail(e *Entry, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,39 +17,41 @@ import (
 //
 // The options are validated like the flags of the serve command, and an error names the invalid
 // field. Options that release 0.5 accepted still start a node, with a warning if serve would refuse
-// them. So Dir may have the program's own files, but a new node refuses it if it also has the
-// remains of a node, or a node's data in a subdirectory.
+// them. For example, Dir may contain the program's own files. But a new node refuses such a Dir if
+// it also contains the remains of a node, or a node's data in a subdirectory.
 type Options struct {
 	// ID identifies the node, and starts at 1. 0 means 1, unless both Join and Name are set: the
 	// cluster then assigns an unused ID, which the data directory keeps.
 	ID uint64
-	// Name is an optional name that is unique among the members. It has at most 255 bytes of
-	// printable UTF-8 without spaces, and not only digits. Names need cluster version 7. Before it, a
-	// new node with a name is not admitted, and a member's name waits to be registered.
+	// Name is an optional name that is unique among the members. It has at most 255 bytes of printable
+	// UTF-8 without spaces, and must not consist only of digits. Names need cluster version 7. Until
+	// the cluster has that version, a new node with a name is not admitted, and the name of an
+	// existing member is not registered yet.
 	Name string
 	// Dir is the data directory. The default is the application's name and the ID, as in "counter-1",
 	// or Name in place of an ID that the cluster assigns.
 	Dir string
 
 	// Cluster lists the peer addresses (host:port) of the initial members, in the order of their IDs.
-	// If it is empty, the node forms a cluster alone. After the first start, the membership comes
-	// from the data directory, and these addresses are only hints: the list may then be sorted,
-	// shortened or extended. The node asks all of them for a member that it cannot reach, so all
-	// members may move at once.
+	// If it is empty, the node forms a cluster alone. After the first start, the membership comes from
+	// the data directory, and these addresses are only hints: the list may then be sorted, shortened
+	// or extended. If the node cannot reach a member, it looks for that member at all these addresses,
+	// so all members may change their addresses at once.
 	Cluster []string
 	// Join makes the node join a running cluster. Cluster then lists the peer addresses of existing
 	// members, and Peer is this node's own.
 	//
-	// Such a node never forms a cluster by itself. If Cluster is empty, a member resumes, a restored
-	// directory is refused, and any other node waits with the health "bootstrapping", until
-	// [Node.AddMember] is called at a member, or [Node.Bootstrap] at this node. With peer TLS, a
-	// waiting node checks the certificate of the member that adds it. Without, any cluster that
-	// reaches the node can add it.
+	// A node with Join never forms a cluster by itself. If Cluster is empty, the data directory
+	// decides what happens. A node that is a member already resumes, and a directory restored from a
+	// backup is refused. Any other node waits with the health "bootstrapping", until [Node.AddMember]
+	// is called at a member, or [Node.Bootstrap] at this node. With peer TLS, a waiting node checks
+	// the certificate of the member that adds it. Without peer TLS, any cluster that reaches the node
+	// can add it.
 	Join bool
-	// NonVoter makes a node that joins a read replica: it gets all the data, serves reads and
-	// forwards writes, but never votes or leads until [Node.PromoteMember]. It requires Join, and
-	// does not change the role of a node that is a member already. Before cluster version 7 the node
-	// is not admitted, and waits with the health "needs_upgrade".
+	// NonVoter makes the node join as a read replica: it gets all the data, serves reads and forwards
+	// writes, but never votes or leads until [Node.PromoteMember]. NonVoter requires Join, and does
+	// not change the role of a node that is a member already. Before cluster version 7 the node is not
+	// admitted, and waits with the health "needs_upgrade".
 	NonVoter bool
 	// Peer is the address (host:port) at which this node listens for other nodes. The default is its
 	// entry in Cluster.
@@ -70,14 +72,14 @@ type Options struct {
 	// that reaches Listener can join the cluster, so a TCP address other than loopback requires the
 	// flags for peer TLS, or "--insecure-bind". For other kinds of listener, the node makes no check.
 	//
-	// A connection need not have a buffer or support deadlines. Any other than a *net.TCPConn costs
-	// one extra copy of the data in memory.
+	// A connection need not have a buffer or support deadlines. A connection that is not a
+	// *net.TCPConn costs one extra copy of the data in memory.
 	Listener net.Listener
 	// Dial, if not nil, opens every connection to a peer. A peer address is then any string of 1 to
-	// 300 bytes of UTF-8 that Dial understands. Give every node a Dial that understands all
-	// addresses: a node with Dial does not look for a peer at the host from which that peer has
-	// called. The flags for peer TLS apply on top, but a certificate's host names need not match the
-	// peer's address. Dial may also get this node's own address.
+	// 300 bytes of UTF-8 that Dial understands. Give every node a Dial that understands all addresses,
+	// because a node with Dial does not fall back to the host from which a peer has connected. The
+	// flags for peer TLS apply on top of Dial's connections, but a certificate's host names need not
+	// match the peer's address. Dial may also get this node's own address.
 	//
 	// Dial is called from several goroutines, and should return when ctx ends, after 15 seconds at
 	// most. The node does not wait longer, and closes a connection that comes too late. The connection

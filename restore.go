@@ -27,10 +27,10 @@ func Restore(dir string, backup io.Reader) error {
 // good, and no node of the old cluster runs. Acknowledged writes that only the lost nodes had are
 // lost. Afterwards, start the nodes as after [Restore].
 //
-// clusterID guards against a wrong directory: it is the ClusterID of the node's [Node.Status]. If
-// it differs, the error names the directory's. Recover also refuses a directory that is in use, has
-// no usable entry, or belongs to a database that its node has found unusable. A refusal changes
-// nothing, and a call that was interrupted can be repeated.
+// clusterID guards against a wrong directory: pass the ClusterID from the node's [Node.Status]. If
+// the directory has another cluster ID, the error names that ID. Recover also refuses a directory
+// that is in use, has no usable entry, or belongs to a database that its node has found unusable. A
+// refusal changes nothing, and a call that was interrupted can be retried.
 func Recover(dir, clusterID string) error {
 	dir, err := datadir.Find(dir)
 	if err != nil {
