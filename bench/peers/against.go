@@ -17,8 +17,8 @@ func declareAgainstFlag(o *options) {
 }
 
 // against returns the plan with other drystone binaries as peers. Each experiment and row of
-// drystone is followed by a copy for each binary, whose name ends with @ and the file's name. A
-// binary that lacks groups gets no copy of their rows.
+// drystone is followed by a copy for each binary. The copy's name ends with @ and the binary's file
+// name. The rows about job groups are not copied for a binary that lacks job groups.
 func (p plan) against(binaries []string) (plan, error) {
 	var suffixes []string
 	for _, binary := range binaries {
@@ -42,8 +42,9 @@ func (p plan) against(binaries []string) (plan, error) {
 	return p, nil
 }
 
-// withSavedBuilds returns the plan with the other builds that the rows of a saved run name. It can
-// evaluate that run, but not repeat it.
+// withSavedBuilds returns the plan extended with the other builds that appear in rowNames, the row
+// names of a saved run. The paths of those binaries are unknown, so the plan can evaluate the saved
+// run, but cannot run it again.
 func (p plan) withSavedBuilds(rowNames []string) plan {
 	var suffixes []string
 	for _, name := range rowNames {

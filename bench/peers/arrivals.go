@@ -14,8 +14,9 @@ import (
 	"github.com/drystone-store/drystone/bench/zones"
 )
 
-// arrivals is a workload in the zones. Its name is OPERATION/PLACE/RATE, where PLACE is "leader" or
-// "all", and RATE is a number or "lone".
+// arrivals is a workload for the simulated zones, in which requests arrive at a given rate. The
+// workload's name is OPERATION/PLACE/RATE. PLACE selects the nodes that receive requests, "leader"
+// or "all". RATE is a number, or "lone" for a single caller.
 type arrivals struct {
 	operation  string
 	atAllNodes bool
@@ -28,7 +29,8 @@ func newArrivals(workload string) arrivals {
 	return arrivals{operation: parts[0], atAllNodes: parts[1] == "all", rate: rate}
 }
 
-// openServer connects a client to each node of the workload. The leader must be the first node.
+// openServer connects a client to each node that receives requests, and returns the load. The
+// leader must be the first node.
 func (a arrivals) openServer(ctx context.Context, t *trial, s server) (load.Turn, error) {
 	nodes := t.nodes[:1]
 	if a.atAllNodes {
@@ -47,8 +49,8 @@ func (a arrivals) openServer(ctx context.Context, t *trial, s server) (load.Turn
 	}), nil
 }
 
-// openJobs starts the workers of a new queue. A request ends when a worker has its job, which may
-// be before the push returns.
+// openJobs starts the workers of a new queue, and returns a load that pushes jobs. A request counts
+// as complete when a worker has received its job, which may be before the push returns.
 func (a arrivals) openJobs(ctx context.Context, t *trial, open openQueue, name string) (
 	load.Turn, error,
 ) {
@@ -85,7 +87,8 @@ func (a arrivals) openJobs(ctx context.Context, t *trial, open openQueue, name s
 	}), nil
 }
 
-// inTurns returns a load of a call, which must be safe for concurrent use.
+// inTurns returns a load.Turn that sends each request by invoking call, which must be safe for
+// concurrent use.
 func (a arrivals) inTurns(ctx context.Context, t *trial, call load.Call) load.Turn {
 	sum := load.Sample{Latencies: load.Histogram{}}
 	var syncs uint64

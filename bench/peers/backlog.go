@@ -23,12 +23,14 @@ const (
 	bulkWorkload = "enqueue"
 	bulkJobs     = 10_000
 
-	// A backlog fills the slots several times, or a turn would measure only its start and its end.
+	// A backlog has several jobs for each worker slot. Otherwise a benchmark turn would measure only
+	// the start and the end of the drain.
 	minJobsPerSlot = 5
 	minBacklog     = 20
 )
 
-// backlogWorkloads are bulkWorkload and drain/SLOTS/TIME, where TIME is the duration of a job.
+// backlogWorkloads are bulkWorkload and the workloads drain/SLOTS/TIME, where SLOTS is the number
+// of worker slots and TIME is the duration of a job.
 var backlogWorkloads = []string{
 	bulkWorkload,
 	"drain/1/0ms", "drain/10/0ms", "drain/100/0ms", "drain/2000/0ms",
@@ -95,7 +97,8 @@ type backlog struct {
 	drain func(load.Drain) (time.Duration, error)
 }
 
-// open returns the load of a workload, and sets the trial's step before each turn.
+// open returns the load of a workload. It also sets t.beforeTurn, which clears the queue before
+// each benchmark turn, and refills it if the workload is a drain.
 func (b backlog) open(t *trial, workload string) load.Turn {
 	t.minTurn = time.Second
 	workload, kind := splitKind(workload)
@@ -135,7 +138,8 @@ func newRate(count int, elapsed time.Duration) load.Sample {
 	return load.Sample{Seconds: elapsed.Seconds(), PerSecond: float64(count) / elapsed.Seconds()}
 }
 
-// drainer returns backlog.drain for a program with a worker.
+// drainer returns a function for backlog.drain, which calls Drain by RPC in n, a process that runs
+// a worker.
 func (n *node) drainer(ctx context.Context) func(load.Drain) (time.Duration, error) {
 	return func(d load.Drain) (elapsed time.Duration, err error) {
 		err = n.call(ctx, "Drain", d, &elapsed)
@@ -143,8 +147,9 @@ func (n *node) drainer(ctx context.Context) func(load.Drain) (time.Duration, err
 	}
 }
 
-// openBacklog starts a worker program. This program enqueues, since older clients lack EnqueueMany.
-// All workloads use one queue, so that the next workload clears the jobs of bulkWorkload.
+// openBacklog starts a worker program, and returns its queue. The benchmark's own process enqueues
+// the jobs, because the worker may be built with an older client that lacks EnqueueMany. All
+// workloads use one queue, so that the next workload clears the jobs that bulkWorkload leaves.
 func (s *drystoneServer) openBacklog(ctx context.Context) (backlog, error) {
 	if err := s.startWorker(ctx, backlogQueue); err != nil {
 		return backlog{}, err
@@ -174,7 +179,8 @@ func deleteBacklog(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// keepName has the options with which a relay of the outbox enqueues a job.
+// keepName returns the options with which a relay of the outbox enqueues a job: a unique name that
+// is kept for an hour.
 func keepName(job load.Job) client.EnqueueOptions {
 	return client.EnqueueOptions{Unique: job.Name(), Keep: time.Hour}
 }

@@ -28,7 +28,7 @@ func measureBeanstalkd(ctx context.Context, t *trial) error {
 	offerJobs(t, func(ctx context.Context, name string, callers int) (
 		_ jobQueue, err error,
 	) {
-		tubes := make([]tube, 2*callers) // of the producers, and then of the workers
+		tubes := make([]tube, 2*callers) // the producers' connections, and then the workers'
 		for i := 0; i < len(tubes) && err == nil; i++ {
 			tubes[i], err = dialTube(ctx, n.HTTP, name)
 		}
@@ -60,7 +60,7 @@ func dialTube(ctx context.Context, address, name string) (t tube, err error) {
 	return t, err
 }
 
-// do sends a command, and returns the rest of a reply that begins with want.
+// do sends a command, checks that the reply begins with want, and returns the rest of the reply.
 func (t tube) do(want, format string, args ...any) (rest string, _ error) {
 	if err := t.PrintfLine(format, args...); err != nil {
 		return "", err

@@ -9,12 +9,13 @@ import (
 	"strings"
 )
 
-// peerNames are the peers of the chart, by the beginning of their systems' names.
+// peerNames maps the first part of a system's name to its label in the chart. The chart shows only
+// these peers.
 var peerNames = map[string]string{
 	"etcd": "etcd", "hashicorp": "hashicorp/raft", "dragonboat": "dragonboat",
 }
 
-// peer returns "" if the baseline is none of peerNames.
+// peer returns the chart's label for the baseline, or "" if the baseline is not in peerNames.
 func (c comparison) peer() string {
 	name, _, _ := strings.Cut(c.baseline.system(), "-")
 	return peerNames[name]

@@ -23,12 +23,12 @@ import (
 type cluster struct {
 	*options
 	dir     string
-	timeout time.Duration // of await
+	timeout time.Duration // how long await waits
 	nodes   []*node       // after findLeader, the leader is the first
 	worker  *node         // the program of package worker, or queues.py; it may be nil
 	region  *zones.Region // nil unless the nodes are in simulated zones
 
-	wrapper     []string // a command that runs each node's command
+	wrapper     []string // a prefix for each node's command line
 	clientsWait bool     // Redis clients must send waitCommands after their writes
 }
 
@@ -38,8 +38,8 @@ type node struct {
 	control string // the address for RPCs
 	command []string
 
-	// isPostgres marks a server whose children do its work, and which must end by itself to free its
-	// shared memory.
+	// isPostgres marks a PostgreSQL server. Its child processes do its work, and it must shut down
+	// cleanly to free its shared memory.
 	isPostgres bool
 }
 
@@ -114,7 +114,8 @@ func (c *cluster) await(ctx context.Context, what string, done func() bool) erro
 	return nil
 }
 
-// checkRunning returns an error with the end of its log if a node has ended without being killed.
+// checkRunning returns an error if a node has exited without being killed. The error includes the
+// last lines of the node's log.
 func (c *cluster) checkRunning() error {
 	for _, n := range c.processes() {
 		if !n.Running() {
@@ -173,7 +174,7 @@ func (c *cluster) spec(callers int) load.Spec {
 	return load.Spec{Callers: callers, WarmUp: c.warmUp, For: c.duration, Nodes: c.pids()}
 }
 
-// call calls a method of library.Node in the node's process.
+// call calls a method of the RPC service Node, such as library.Node, in the node's process.
 func (n *node) call(ctx context.Context, method string, argument, reply any) error {
 	conn, err := zones.Dial(ctx, "tcp", n.control)
 	if err != nil {

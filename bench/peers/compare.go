@@ -14,14 +14,14 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// comparer compares two binaries, whose clusters take turns.
+// comparer compares two drystone binaries, A and B, whose clusters alternate in benchmark turns.
 type comparer struct {
-	a           string // B is the binary of the options
+	a           string // the path of binary A; B is options.drystone
 	secure      bool   // B runs with --certs
 	connections counts
 	valueBytes  uint
 	keyed, pops bool
-	dataMiB     int // for backups
+	dataMiB     int // the amount of data in the cluster, with -backup
 }
 
 func compareMode(o *options) func(context.Context) error {
@@ -86,8 +86,8 @@ func (c *comparer) side(binary string, secure bool) func(context.Context, *trial
 	}
 }
 
-// connect spreads the connections over the nodes. The leader comes first, or a single connection
-// would reach it in one cluster and a follower in another.
+// connect spreads the connections over the nodes, beginning with the leader. Otherwise a single
+// connection could reach the leader in one cluster and a follower in the other.
 func (c *comparer) connect(ctx context.Context, s *drystoneServer, workload string) (
 	calls []load.Call, _ error,
 ) {
@@ -110,7 +110,8 @@ func (c *comparer) connect(ctx context.Context, s *drystoneServer, workload stri
 	return calls, nil
 }
 
-// measure runs a workload without turns, and for long enough to span whole backups.
+// measure runs a workload in one piece, not in benchmark turns, and for long enough to span whole
+// backups.
 func (c *comparer) measure(ctx context.Context, t *trial, s *drystoneServer, name string) error {
 	ctx, disconnect := context.WithCancel(ctx)
 	defer disconnect()

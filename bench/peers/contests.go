@@ -6,16 +6,18 @@ import (
 	"sync"
 )
 
-// contest is a series of drystone and the baselines of its rows, which take turns.
+// contest is one series of drystone together with the baselines of all its rows. These series
+// alternate in benchmark turns.
 type contest struct {
 	series []series // drystone's is the first
-	long   bool     // see row
+	long   bool     // see row.long
 }
 
-// longFactor is how many times as long as others a long contest runs.
+// longFactor multiplies the duration of a long contest.
 const longFactor = 3
 
-// contests returns a contest for each workload of a contender that a row asks for.
+// contests returns a contest for each workload of the contender e that a wanted row measures as
+// drystone's series.
 func (r *round) contests(e experiment) (all []contest) {
 	for _, workload := range e.workloads {
 		var c contest
@@ -46,7 +48,8 @@ func (r *round) runContests(ctx context.Context, contests []contest) {
 		needed = append(needed, c.series...)
 	}
 	trials := r.startContenders(ctx, needed)
-	// Each round begins with another contest, or a snapshot would always fall into the same one.
+	// Each round begins with a different contest. Otherwise a node's snapshot would always happen
+	// during the same contest.
 	first := (r.number - 1) % len(contests)
 	for _, c := range slices.Concat(contests[first:], contests[:first]) {
 		r.attempt(ctx, string(c.series[0]), func() error { return r.runContest(ctx, c, trials) })
@@ -56,8 +59,8 @@ func (r *round) runContests(ctx context.Context, contests []contest) {
 	}
 }
 
-// startContenders starts the clusters concurrently, since each mostly waits. It leaves out a
-// cluster that fails.
+// startContenders starts the clusters for the needed series concurrently, since a start mostly
+// waits. It returns the trials whose clusters have started.
 func (r *round) startContenders(ctx context.Context, needed []series) []*trial {
 	trials := make([]*trial, len(r.plan.contenders))
 	var starting sync.WaitGroup
@@ -83,7 +86,7 @@ func (r *round) runContest(ctx context.Context, c contest, trials []*trial) erro
 			}
 		}
 		if sides == nil {
-			return nil // drystone has not started, which is reported already
+			return nil // drystone's cluster did not start; that failure is already reported
 		}
 	}
 	if r.number%2 == 0 {

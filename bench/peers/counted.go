@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// countedLoad runs a fixed number of jobs, in three phases. The first only adds jobs to the queue.
-// In the others, a worker finishes one job for each that is added, so the backlog stays constant.
+// countedLoad runs a fixed number of jobs in three phases: backlog, warm-up and measurement. The
+// first phase only adds jobs to the queue. In the other two, a worker finishes one job for each job
+// that is added, so the backlog stays constant.
 type countedLoad struct {
 	backlog, warmUp, jobs int
 	// packet is the number of scripts that BullMQ sends at a time; with 0, it depends on timing.

@@ -13,11 +13,12 @@ import (
 	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
-// maxLateMs limits the p99 lateness of delayed items, and how long many of them that fall due
-// together may hold up a push or the expiry of a lease.
+// maxLateMs limits the p99 lateness of delayed items. It also limits how long a push, or the expiry
+// of a lease, may be held up while many delayed items fall due together.
 const maxLateMs = 50
 
-// delaysTogether has the limit of keysTogether, for the same reason.
+// delaysTogether pushes delayed items that all fall due at the same time. Its limit is 15 for the
+// reason given at keysTogether.
 var delaysTogether = expiry{
 	name: "delays", limit: 15, perRequest: 1000, connections: 4, fillTime: 8 * time.Microsecond,
 	delayed: true,
@@ -47,8 +48,9 @@ func (n *node) queueRequest(ctx context.Context, route, body string) (r queueRep
 	return r, err
 }
 
-// probeLeases lets a short lease expire again and again, from just before first until no item is
-// delayed. It returns the longest time from the end of a lease to the next delivery of its item.
+// probeLeases reserves an item with a short lease again and again, and lets each lease expire. It
+// begins just before the time first, and ends when the stack "stack" has no delayed items left. It
+// returns the longest time from the end of a lease to the next delivery of the item.
 func probeLeases(ctx context.Context, n *node, first time.Time) (lateMs float64, _ error) {
 	const lease, stack = 10 * time.Millisecond, "/v1/stacks/leased"
 	if err := n.write(ctx, "POST "+stack+"/push", smallValue); err != nil {
@@ -72,7 +74,7 @@ func probeLeases(ctx context.Context, n *node, first time.Time) (lateMs float64,
 	}
 }
 
-// addLateness adds the row for the lateness of delayed items in a calm cluster.
+// addLateness adds the row for the lateness of delayed items in a cluster without other load.
 func addLateness(p *plan) {
 	p.experiments = append(p.experiments,
 		experiment{"drystone-calm", 3, measureLateness, []string{"lateness"}})
@@ -80,8 +82,9 @@ func addLateness(p *plan) {
 		"drystone-calm lateness", ""), maxLateMs)
 }
 
-// measureLateness has callers at all nodes push a delayed item to a stack of their own, and wait
-// for it. The delay counts from before the push, so the lateness includes the way of both requests.
+// measureLateness measures how late delayed items are delivered. Callers at all nodes each push a
+// delayed item to a stack of their own, and wait for it with a blocking pop. The delay counts from
+// before the push, so the lateness includes the latency of both requests.
 func measureLateness(ctx context.Context, t *trial) error {
 	const callers, minDelayMs, maxDelayMs = 30, 20, 100
 	s := &drystoneServer{cluster: t.cluster}

@@ -12,7 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// The pages have blocks from <!-- NAME --> to <!-- /NAME -->, whose text is generated.
+// These are the paths that writeDocs updates. In a page, it generates the text of each block from
+// <!-- NAME --> to <!-- /NAME -->.
 const (
 	performancePage = "docs/reference/performance.md"
 	benchPage       = "bench/README.md"
@@ -20,13 +21,14 @@ const (
 	picturesDir     = "docs/pictures"
 )
 
-// charts has the file in picturesDir for each group that has a chart.
+// charts maps each row group that has a chart to the chart's file in picturesDir.
 var charts = map[string]string{
 	peersGroup: "performance.svg", librariesGroup: "performance-libraries.svg",
 }
 
-// writeDocs puts the figures from files of results into the pages below root. Of several results
-// for a row, the last counts. A block for which the files have no results stays as it is.
+// writeDocs reads the result files in paths, and writes their figures into the pages below root. If
+// a row has several results, the last one is used. A block for which the files have no results
+// stays unchanged.
 func writeDocs(root string, paths []string) error {
 	byName := map[string]comparison{}
 	blocks := map[string]string{}
@@ -134,7 +136,8 @@ func (t table) markdown() string {
 	return strings.Join(slices.Insert(lines, 1, strings.Repeat("|---", len(t[0]))+"|"), "\n")
 }
 
-// formatRatios gives a figure of drystone once. Its further baselines follow in the next lines.
+// formatRatios returns a Markdown table of the comparisons. A figure of drystone that several rows
+// share appears once, and the other rows' baselines follow in the lines below it.
 func formatRatios(all []comparison) string {
 	t := table{{"", "drystone", "baseline", "which is", "ratio"}}
 	for i, c := range all {
@@ -163,7 +166,8 @@ func formatCaptions(all []comparison) string {
 	return strings.Join(captions, "\n\n")
 }
 
-// caption says how and where a run was made.
+// caption returns a paragraph that describes a run: its command, its number of rounds and the
+// machine.
 func (r *results) caption() string {
 	rounds := 0
 	for _, samples := range r.Samples {
@@ -212,8 +216,9 @@ var headlines = []struct{ row, title, peer string }{
 // syncTime matches the README's sentence on the disk.
 var syncTime = regexp.MustCompile(`(A sync took )[\d.,]+( ms)`)
 
-// writeHeadlines updates the README's table. A row without a result keeps the line with its title.
-// The time of a sync is from the run of the first row.
+// writeHeadlines updates the README's table, and its sentence about the time of a sync. A headline
+// without a result keeps its existing line, which is found by its title. The time of a sync comes
+// from the run that measured the first headline.
 func writeHeadlines(path string, byName map[string]comparison) error {
 	page, err := os.ReadFile(path)
 	if err != nil {

@@ -28,12 +28,14 @@ var value = bytes.Repeat([]byte("x"), load.ValueBytes)
 type drystoneServer struct {
 	*cluster
 	credentials httpclient.Credentials
-	binary      string // if not that of the options
-	controlled  bool   // the nodes run in this program, and answer RPCs
+	binary      string // the binary to run; "" for options.drystone
+	controlled  bool   // the nodes run this program's binary, and answer RPCs
 	resp        bool   // the nodes serve the Redis protocol too
-	keyed       bool   // each bare request has an idempotency key
+	keyed       bool   // each request without the Go client has an idempotency key
 
-	proxies []string // if the nodes reach each other through proxies: their addresses, by node ID
+	// proxies has the addresses, in the order of node IDs, of the proxies through which the nodes
+	// reach each other. It is nil if they connect directly.
+	proxies []string
 }
 
 func measureDrystone(ctx context.Context, t *trial) error {
@@ -109,8 +111,8 @@ func (s *drystoneServer) awaitApplied(ctx context.Context) error {
 	})
 }
 
-// awaitUpgraded is like awaitApplied, and first waits until a new cluster has gone from version 1
-// to the version of its binary. Until then it refuses TTLs and transactions.
+// awaitUpgraded waits until a new cluster has upgraded from version 1 to the version of its binary,
+// and then calls awaitApplied. Before the upgrade, a cluster refuses TTLs and transactions.
 func (s *drystoneServer) awaitUpgraded(ctx context.Context) error {
 	if err := s.await(ctx, "the cluster version", func() bool {
 		return s.status(ctx, s.nodes[0]).ClusterVersion > 1
@@ -120,7 +122,7 @@ func (s *drystoneServer) awaitUpgraded(ctx context.Context) error {
 	return s.awaitApplied(ctx)
 }
 
-// status returns the zero value if the node does not answer.
+// status returns a node's status, or the zero value if the node does not answer.
 func (s *drystoneServer) status(ctx context.Context, n *node) api.Status {
 	scheme := "http://"
 	if s.credentials.TLS != nil {
@@ -152,8 +154,9 @@ func (s *drystoneServer) warm(ctx context.Context) error {
 
 func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(ctx, s.cluster) }
 
-// hastenSpares restarts a new cluster of drystone. A node's first start puts its spare log segment
-// off for seconds, which would be a large part of a round, and a restart does not.
+// hastenSpares restarts a new cluster of drystone, so that its nodes preallocate their spare log
+// segments sooner. After its first start a node waits seconds before it does so, which would be a
+// large part of a round. After a restart it does not wait.
 func hastenSpares(ctx context.Context, c *cluster, leads func(*node) bool) error {
 	for _, step := range []func(*node) error{(*node).kill, (*node).start} {
 		for _, n := range c.nodes {
@@ -165,7 +168,7 @@ func hastenSpares(ctx context.Context, c *cluster, leads func(*node) bool) error
 	return c.findLeader(ctx, leads)
 }
 
-// awaitSpares waits until each node has preallocated its next log segment, which it first does some
+// awaitSpares waits until each node has preallocated its next log segment. A new node does so some
 // seconds after its start.
 func awaitSpares(ctx context.Context, c *cluster) error {
 	return c.await(ctx, "the spare log segments", func() bool {
@@ -176,7 +179,7 @@ func awaitSpares(ctx context.Context, c *cluster) error {
 	})
 }
 
-// request is what a bare caller sends.
+// request is an HTTP request that a caller sends on a connection of its own, without the Go client.
 type request struct {
 	method, path string
 	body         []byte
@@ -242,7 +245,8 @@ func (s *drystoneServer) newClient(ctx context.Context, to *node, timeout time.D
 	return c, err
 }
 
-// connectBare gives each caller a connection of its own, on which it sends the requests in turn.
+// connectBare returns calls that bypass the Go client. Each caller has an HTTP connection of its
+// own, and each call sends the next of the requests, in rotation.
 func (s *drystoneServer) connectBare(
 	ctx context.Context, to *node, callers int, requests ...request,
 ) (calls []load.Call, _ error) {

@@ -71,7 +71,8 @@ func (s etcdServer) leads(ctx context.Context, n *node) bool {
 	return err == nil && status.Leader == status.Header.MemberId
 }
 
-// warm also opens the connections to the followers, which the failover uses.
+// warm fills the keys. It first opens the connections to the followers too, which the failover
+// workload uses.
 func (s etcdServer) warm(ctx context.Context) error {
 	for _, clients := range s.clients {
 		if _, err := clients[0].Get(ctx, "any"); err != nil {

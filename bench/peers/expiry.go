@@ -14,21 +14,22 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// expiry is a way to fill a node with keys, leases or delays that expire.
+// expiry describes how to fill a node with entries that expire: keys, leases or delayed items.
 type expiry struct {
 	name        string
-	limit       float64 // on the CPU time of ten times as many, relative to the usual number
+	limit       float64 // the maximum growth of CPU time for ten times the entries
 	perRequest  int
 	connections int
-	fillTime    time.Duration // allowed for each key or lease; a run adapts it to the machine
+	fillTime    time.Duration // time allowed to create one entry; run adapts it to the machine
 	interval    time.Duration // between two deadlines
-	queued      bool          // each needs an item in the stack "stack"
-	delayed     bool          // they are delayed items of that stack
+	queued      bool          // each entry needs an item in the stack "stack"
+	delayed     bool          // the entries are delayed items of that stack
 	request     func(from, to int, ttl time.Duration) (route, body string)
 }
 
-// keysTogether takes n log n time, which is 12 times as much for a million keys as for 100,000. The
-// limit adds a quarter for the noise of a measurement.
+// keysTogether puts keys that all expire at the same time. Their removal takes n log n time, which
+// is 12 times as long for a million keys as for 100,000. The limit adds a quarter to that for the
+// noise of a measurement.
 var keysTogether = expiry{
 	name: "keys", limit: 15, perRequest: 125, connections: 8, fillTime: 15 * time.Microsecond,
 	request: func(from, to int, ttl time.Duration) (route, body string) {
@@ -41,8 +42,8 @@ var keysTogether = expiry{
 	},
 }
 
-// leasesInTurn takes all items from one queue. The oldest lease ends first, so each item returns
-// behind all that returned before it.
+// leasesInTurn reserves all items of one queue, with leases that expire one after another. The
+// oldest lease ends first, so each item goes back behind all the items that returned before it.
 var leasesInTurn = expiry{
 	name: "leases", limit: 12, perRequest: 1, connections: 128, fillTime: 120 * time.Microsecond,
 	interval: 50 * time.Microsecond, queued: true,
@@ -52,7 +53,7 @@ var leasesInTurn = expiry{
 	},
 }
 
-// addTo adds the experiments and rows for the usual number, and for ten times as many.
+// addTo adds to p the experiments and rows for two sizes: usual entries, and ten times as many.
 func (e *expiry) addTo(p *plan, usual int) {
 	allCPU := metric{" ms", true, func(s load.Sample) float64 {
 		return s.CPU * s.PerSecond * s.Seconds / 1000
@@ -83,9 +84,12 @@ func (e *expiry) addTo(p *plan, usual int) {
 
 var errLate = errors.New("the first key or lease expired before all of them were created")
 
-// measure takes the mean of some runs on one node. Both sizes remove as many in all: a single small
-// run would neither fill the watch history nor start the garbage collector, and so be cheaper. The
-// deadlines are chosen before the node is filled, so a run that fills too slowly starts over.
+// measure lets count entries expire, runs times on one node, and stores the mean. The smaller size
+// has more runs, so that both sizes remove the same number of entries in total. A single small run
+// would be cheaper per entry, because it would neither fill the watch history nor start the garbage
+// collector.
+//
+// The deadlines are chosen before the node is filled, so a run that fills too slowly starts over.
 func (e *expiry) measure(ctx context.Context, t *trial, count, runs int) error {
 	l := large{t, &drystoneServer{cluster: t.cluster}}
 	if err := l.server.serve(ctx); err != nil {
@@ -112,8 +116,8 @@ func (e *expiry) measure(ctx context.Context, t *trial, count, runs int) error {
 	return t.keep("expiry", mean)
 }
 
-// run fills the node, and measures it from the first deadline until all has expired. Meanwhile a
-// client writes to another stack.
+// run fills the node, and measures it from the first deadline until all entries have expired.
+// Meanwhile a client writes to another stack.
 func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _ error) {
 	const writeInterval = 10 * time.Millisecond
 	n, began := t.nodes[0], time.Now()
@@ -129,7 +133,7 @@ func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _
 		return s, err
 	}
 	if isLate || time.Now().After(first) {
-		return s, cmp.Or(<-done, errLate) // the next run must not find any of these
+		return s, cmp.Or(<-done, errLate) // wait, so that no entry is left for the next run
 	}
 	e.fillTime = filled / time.Duration(count) * 3 / 2
 	load.Sleep(ctx, time.Until(first))
@@ -153,10 +157,11 @@ func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _
 	return s, err
 }
 
-// fill creates keys or leases whose deadlines begin at first. A TTL runs from the moment at which
-// its request is applied, so fill returns a time by which all deadlines have certainly passed.
+// fill creates count entries whose deadlines begin at first. It returns a time by which all
+// deadlines have certainly passed. That can be later than planned, because a TTL runs from the
+// moment at which its request is applied.
 func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) (time.Time, error) {
-	const margin = 200 * time.Millisecond // for the last replies and the marker
+	const margin = 200 * time.Millisecond // time for the last replies, and for watchMarker's put
 	var mu sync.Mutex
 	last := first
 	call := func(_ context.Context, part int) error { // a late caller does not cancel the others
@@ -179,8 +184,9 @@ func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) 
 	return last, err
 }
 
-// watch reports on the channel when all has expired. For delayed items, which a marker would
-// overtake, it first sets lateMs to the result of probeLeases.
+// watch returns a channel that receives a value when all entries have expired. For keys and leases
+// it uses watchMarker. The marker key could expire before the delayed items are released, so for
+// those it runs probeLeases, and stores the result in lateMs before it sends on the channel.
 func (e *expiry) watch(ctx context.Context, n *node, first, last time.Time, lateMs *float64) (
 	<-chan error, error,
 ) {
@@ -196,9 +202,10 @@ func (e *expiry) watch(ctx context.Context, n *node, first, last time.Time, late
 	return done, nil
 }
 
-// watchMarker puts a key that expires just after last, and reports on the channel when a watcher
-// gets its expiry. Reads cannot show that a node has finished, because an expired key is invisible
-// before it is removed. But a node removes keys and leases in the order of their deadlines.
+// watchMarker puts a marker key that expires just after last. The returned channel receives a value
+// when a watcher sees that expiry. A node removes keys and leases in the order of their deadlines,
+// so it has then removed all the others. Reads could not show this, because an expired key is
+// invisible even before it is removed.
 func watchMarker(ctx context.Context, n *node, last time.Time) (<-chan error, error) {
 	events, err := n.open(ctx, "GET /v1/watch?prefix=marker", "")
 	if err != nil {

@@ -28,9 +28,9 @@ var farRows = []row{
 		"drystone-far get/64", ""),
 }
 
-// measureFar measures nodes that reach each other through delaying proxies. The callers pause for
-// up to a round trip, so that requests arrive throughout a round, as those of independent clients
-// do.
+// measureFar measures nodes that reach each other through delaying proxies. Each caller pauses for
+// a random time of up to one round trip before each call, so that the requests arrive spread out in
+// time, like requests of independent clients.
 func measureFar(ctx context.Context, t *trial) error {
 	const roundTrip = farRoundTripMs * time.Millisecond
 	s := &drystoneServer{cluster: t.cluster}
@@ -47,7 +47,7 @@ func measureFar(ctx context.Context, t *trial) error {
 	if err := s.serve(ctx, "--election", "1s", "--heartbeat", "160ms"); err != nil {
 		return err
 	}
-	// It would take seconds to write every key at this distance, so the callers share one.
+	// It would take seconds to write every key at this distance, so all callers use key 0.
 	first, err := s.connect(ctx, t.nodes[0], "put", 1)
 	if err != nil {
 		return err

@@ -14,16 +14,17 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// groupsGroup has the rows about the groups of a queue.
+// groupsGroup is the row group that measures job groups, and groupsSystem is its experiment.
 const groupsGroup, groupsSystem = "groups", "drystone-groups"
 
 const (
 	plainDrain = "drain/100/0ms"
 
-	// The number in these workloads is the size of the large customer's backlog.
+	// The number in these workloads is the size of the large customer's backlog (see customers).
 	shortWait, longWait = "wait/10000", "wait/100000"
 
-	// The worker finishes at most 2,000 jobs a second, so a turn leaves most of the backlog.
+	// With these values the worker finishes at most 2,000 jobs a second, so most of the backlog
+	// remains after a benchmark turn.
 	waitSlots   = 10
 	waitJobTime = 5 * time.Millisecond
 
@@ -54,7 +55,7 @@ func groupRows() (all []row) {
 	return append(all, newWait("p50", p50), newWait("p99", p99))
 }
 
-// hasGroups reports whether a drystone binary supports groups.
+// hasGroups reports whether a drystone binary supports job groups.
 func hasGroups(binary string) bool {
 	help, err := exec.Command(binary, "push", "--help").Output()
 	return err == nil && bytes.Contains(help, []byte("--group"))
@@ -64,15 +65,17 @@ func groupByName(job load.Job) client.EnqueueOptions {
 	return client.EnqueueOptions{Group: job.Name()}
 }
 
-// customers is a queue with the backlog of a large customer, and single jobs of a small one. Each
-// job's value is the name of its customer, which is also its group.
+// customers is a queue that two customers share: a large customer with a backlog, and a small one
+// that enqueues one job at a time. Each job's value is the name of its customer, which is also its
+// job group.
 type customers struct {
 	jobs    *client.Jobs[string]
-	waiting atomic.Int64  // the jobs of the large customer
+	waiting atomic.Int64  // the number of the large customer's jobs that have not started
 	started chan struct{} // receives a value when a job of the small customer starts
 }
 
-// openWait returns a load whose calls are the small customer's waits.
+// openWait returns a load that measures how long a job of the small customer waits to start, behind
+// the large customer's backlog.
 func (s *drystoneServer) openWait(ctx context.Context, t *trial, workload string) (
 	load.Turn, error,
 ) {
@@ -103,7 +106,8 @@ func (q *customers) refill(ctx context.Context, backlog int) error {
 	return err
 }
 
-// startWorker returns a function that drains the worker, and returns its error.
+// startWorker starts the queue's worker. The returned function drains the worker, and returns the
+// worker's error.
 func (q *customers) startWorker(ctx context.Context) (stop func() error) {
 	handle := func(ctx context.Context, customer string, _ *client.Job) error {
 		if customer == largeCustomer {

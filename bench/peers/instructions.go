@@ -48,7 +48,7 @@ func instructionsMode(o *options) func(context.Context) error {
 
 func (measure redisLoad) onEmptyDrystone(ctx context.Context, t *trial) error {
 	s := &drystoneServer{cluster: t.cluster, resp: true}
-	// Under callgrind, a node is so slow that it could take its disk for stalled.
+	// Under callgrind, a node is so slow that it could wrongly report a stalled disk.
 	if err := s.serve(ctx, "--disk-timeout", "1m"); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func underCallgrind(run func(context.Context, *trial) error) func(context.Contex
 	}
 }
 
-// vgdbFlag keeps the pipes that control callgrind in the trial's directory.
+// vgdbFlag returns the flag that puts the pipes that control callgrind in the trial's directory.
 func vgdbFlag(t *trial) string { return "--vgdb-prefix=" + filepath.Join(t.dir, "vgdb") }
 
 func countInstructions(jobs, packet int, profileDir string) redisLoad {
@@ -79,7 +79,8 @@ func countInstructions(jobs, packet int, profileDir string) redisLoad {
 			return err
 		}
 		var ends []time.Time
-		// With a backlog the worker never blocks, so a job is two scripts, however slow the server is.
+		// With a backlog the worker never blocks, so each job executes two scripts, however slow the
+		// server is.
 		l := countedLoad{backlog: 2 * scriptCallers, warmUp: jobs, jobs: jobs, packet: packet}
 		l.endPhase = func() error {
 			command := []string{"status", "instrumentation on", "dump"}[len(ends)]

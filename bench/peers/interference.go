@@ -16,7 +16,8 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// maxWatcherRatio limits the CPU time of a write beside watchers, relative to one beside none.
+// maxWatcherRatio limits the CPU time of a write on a node with watchers, relative to a write on a
+// node without watchers.
 const maxWatcherRatio = 1.5
 
 // interferenceMode measures what mass expiry and unrelated watchers cost a node, at the usual size
@@ -66,8 +67,9 @@ func interferencePlan(keys, leases, delays, watchers int) plan {
 	return p
 }
 
-// measureWatchers measures the workloads WRITE/WATCHERS. Each number of watchers has a node of its
-// own. The workloads take turns, so that a change in the machine's load affects all of them alike.
+// measureWatchers measures the workloads WRITE/WATCHERS, such as push/200. Each number of watchers
+// has a node of its own. The workloads alternate in benchmark turns, so that a change in the
+// machine's load affects all of them alike.
 func measureWatchers(ctx context.Context, t *trial) error {
 	const turns = 10
 	ctx, fail := context.WithCancelCause(ctx)
@@ -94,7 +96,7 @@ func measureWatchers(ctx context.Context, t *trial) error {
 		write, count := splitWorkload(workload)
 		route := map[string]string{"push": pushRoute, "put": "PUT /v1/kv/unwatched"}[write]
 		writes := load.Start(ctx, []load.Call{func(ctx context.Context, _ int) error {
-			// The node finishes the work of one write, which it could otherwise share with the next.
+			// Let the node finish the previous write. Otherwise two writes could share some of the work.
 			time.Sleep(time.Millisecond)
 			return clusters[count].nodes[0].write(ctx, route, smallValue)
 		}}, 1)

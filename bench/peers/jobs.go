@@ -13,7 +13,7 @@ import (
 
 const jobsGroup = "jobs"
 
-// jobWorkloads are jobs/PRODUCERS. There are as many workers.
+// jobWorkloads have the form jobs/PRODUCERS. Each workload has as many workers as producers.
 var jobWorkloads = []string{"jobs/1", "jobs/64", "jobs/256"}
 
 func jobRows() (all []row) {
@@ -30,16 +30,16 @@ func jobRows() (all []row) {
 type jobQueue struct {
 	// push returns when a job is durable. Each producer has a number, from 0.
 	push func(ctx context.Context, producer int, job []byte) error
-	// work runs the workers until ctx ends. Each passes a job to handle, and has its
-	// acknowledgement confirmed before it handles the next.
+	// work runs the workers until ctx ends. Each worker passes a job to handle, acknowledges the job,
+	// and waits for the confirmation before it handles the next job.
 	work func(ctx context.Context, handle func(job []byte)) error
 }
 
-// openQueue creates a queue for a number of producers and as many workers. Its connections close
-// when ctx ends.
+// openQueue creates a queue for callers producers and the same number of workers. The queue's
+// connections close when ctx ends.
 type openQueue func(ctx context.Context, name string, callers int) (jobQueue, error)
 
-// offerJobs gives each workload a new queue.
+// offerJobs sets t.open, so that each workload runs on a new queue that open creates.
 func offerJobs(t *trial, open openQueue) {
 	queues := 0
 	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
@@ -61,8 +61,9 @@ func (q jobQueue) start(ctx context.Context, t *trial, callers int) (load.Turn, 
 	return load.Jobs(ctx, callers, q.push, q.work, &t.clients)
 }
 
-// runWorkers repeats a step in each of some workers, until ctx ends or a step fails. It does not
-// wait for workers that are blocked: they end when their connections close.
+// runWorkers starts the given number of workers, which each call step repeatedly, until ctx ends or
+// a step fails. It does not wait for workers that are blocked: they end when their connections
+// close.
 func runWorkers(ctx context.Context, workers int, step func(worker int) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -79,7 +80,8 @@ func runWorkers(ctx context.Context, workers int, step func(worker int) error) e
 	return context.Cause(ctx)
 }
 
-// measureDrystoneJobs uses the Go client for both sides, with the defaults of Work.
+// measureDrystoneJobs starts a cluster for the job workloads. Producers and workers both use the Go
+// client, and the workers use the defaults of Work.
 func measureDrystoneJobs(ctx context.Context, t *trial) error {
 	s := &drystoneServer{cluster: t.cluster}
 	if err := s.serve(ctx); err != nil {

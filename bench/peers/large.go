@@ -20,10 +20,10 @@ import (
 
 const (
 	largeCallers = 256
-	smallCount   = 1000 // of items or stacks in the baseline
+	smallCount   = 1000 // the number of items or stacks in the baseline
 )
 
-// pushAndPop keeps the size of the stack.
+// pushAndPop alternates a push and a pop, so that the size of the stack stays the same.
 var pushAndPop = []request{
 	{"POST", "/v1/stacks/stack/push", value}, {"POST", "/v1/stacks/stack/pop", nil},
 }
@@ -64,7 +64,8 @@ func (l large) items(ctx context.Context) error {
 	return l.measureSettled(ctx, "many", 1, pushAndPop...)
 }
 
-// stacks measures pushes to a random one of few stacks, and of a million.
+// stacks measures pushes to a randomly chosen stack, first among smallCount stacks and then among a
+// million.
 func (l large) stacks(ctx context.Context) error {
 	push := request{"POST", "/v1/stacks/" + bench.Number + "/push", value}
 	for _, step := range []struct {
@@ -81,8 +82,8 @@ func (l large) stacks(ctx context.Context) error {
 	return nil
 }
 
-// snapshots measures puts to a random one of a million keys, while a node saves a snapshot and
-// while none does.
+// snapshots measures puts to keys chosen at random from a million. It records the periods in which
+// a node saves a snapshot separately from the periods in which no node does.
 func (l large) snapshots(ctx context.Context) error {
 	const callers, minSnapshots = 64, 2
 	keys := l.scaled(1_000_000)
@@ -110,11 +111,11 @@ func (l large) snapshots(ctx context.Context) error {
 }
 
 // catchUp stops a follower, stores 2 GB, and starts the follower again. It measures pushes and pops
-// before that start, until the follower has caught up, and afterwards.
+// in three periods: while the follower is down, while it catches up, and afterwards.
 func (l large) catchUp(ctx context.Context) error {
 	item := bytes.Repeat([]byte("x"), 1000)
 	leader, follower := l.nodes[0], l.nodes[2]
-	if err := l.settle(ctx); err != nil { // the follower has joined
+	if err := l.settle(ctx); err != nil { // so that the follower has joined
 		return err
 	}
 	if err := follower.kill(); err != nil {
@@ -177,8 +178,8 @@ func (l large) elections(ctx context.Context) error {
 	return nil
 }
 
-// measureSettled measures for longer than usual, because the garbage collector runs rarely on a
-// large heap.
+// measureSettled measures a workload after the cluster has settled (see settle). It measures for
+// longer than usual, because the garbage collector runs rarely on a large heap.
 func (l large) measureSettled(
 	ctx context.Context, workload string, keys int, requests ...request,
 ) error {
@@ -250,7 +251,8 @@ func (l large) fillStack(ctx context.Context, count int, item []byte) error {
 	})
 }
 
-// fillNames executes a step of a transaction, such as "put" on a "key", for count names.
+// fillNames writes value to count numbered keys or stacks, in transactions. step is the operation,
+// such as "put", and object is the field that has the name, such as "key".
 func (l large) fillNames(ctx context.Context, step, object string, count int, value []byte) error {
 	return l.fill(ctx, count, 128, func(ctx context.Context, c *client.Client, from, to int) error {
 		var txn client.Txn
@@ -263,7 +265,8 @@ func (l large) fillNames(ctx context.Context, step, object string, count int, va
 	})
 }
 
-// fill calls write for the numbers below count, in ranges of at most each.
+// fill splits the numbers below count into ranges, and calls write concurrently for the ranges. The
+// parameter each is the maximum size of a range.
 func (l large) fill(
 	ctx context.Context, count, each int,
 	write func(ctx context.Context, c *client.Client, from, to int) error,

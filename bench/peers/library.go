@@ -24,7 +24,8 @@ import (
 // The address for RPCs and drystone's arguments follow.
 const storeMode = "store-node"
 
-// runIfNode does not return if this process was started as a node.
+// runIfNode runs a node of the store, and does not return, if this process was started with
+// storeMode. Otherwise it does nothing.
 func runIfNode() {
 	if len(os.Args) < 4 || os.Args[1] != storeMode {
 		return
@@ -39,12 +40,13 @@ func runIfNode() {
 	os.Exit(command.Run(&app, args, os.Stdin, os.Stdout, os.Stderr))
 }
 
-// libraryName is a library whose callers run in the leader's process.
+// libraryName names a Raft library. Its callers run in the leader's process.
 type libraryName string
 
 const drystoneLog libraryName = "drystone"
 
-// start is the experiment of a library. Its operations are idle and those of library.Workload.
+// start starts a cluster of the library, and sets t.open. A workload is either idle, or names an
+// operation of library.Workload.
 func (name libraryName) start(ctx context.Context, t *trial) error {
 	leads := func(n *node) (leads bool) {
 		return n.call(ctx, "Leads", struct{}{}, &leads) == nil && leads
@@ -93,7 +95,8 @@ func (n *node) prepareCallers(ctx context.Context, workload string) (load.Turn, 
 	return n.prepareTurns(ctx, w)
 }
 
-// prepareTurns starts a load in the node's process.
+// prepareTurns prepares a load in the node's process. It returns a load.Turn that runs the load
+// there by RPC.
 func (n *node) prepareTurns(ctx context.Context, workload any) (load.Turn, error) {
 	return func(d time.Duration) (sample load.Sample, err error) {
 		err = n.call(ctx, "Turn", d, &sample)

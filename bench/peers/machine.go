@@ -26,7 +26,7 @@ type machine struct {
 // maxBusy is the share of the CPU above which other programs make the figures unreliable.
 const maxBusy = 0.15
 
-// warning is empty if the machine was quiet.
+// warning returns a warning if other programs were using the CPU before the run, and "" otherwise.
 func (m machine) warning() string {
 	if m.Busy <= maxBusy {
 		return ""
@@ -47,7 +47,8 @@ func describeMachine(ctx context.Context, dataDir string) (m machine, err error)
 	return m, err
 }
 
-// measureBusy tries a few times, because the build before the run leaves the kernel some work.
+// measureBusy returns the share of the CPU that is in use. It tries a few times while the share
+// exceeds maxBusy, because the build before the run leaves the kernel some work.
 func measureBusy(ctx context.Context) (share float64) {
 	for range 4 {
 		idleBefore, totalBefore := readCPUTicks()
@@ -60,7 +61,8 @@ func measureBusy(ctx context.Context) (share float64) {
 	return share
 }
 
-// findInFile returns the groups of a pattern's first match, or otherwise.
+// findInFile returns the concatenated submatches of the first match of pattern in a file. If there
+// is no match, it returns the argument otherwise.
 func findInFile(path, pattern, otherwise string) string {
 	text, _ := os.ReadFile(path) // only Linux has these files
 	if match := regexp.MustCompile(pattern).FindStringSubmatch(string(text)); match != nil {

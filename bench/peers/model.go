@@ -13,12 +13,13 @@ func sizeSeries(nodes, connections int) series {
 	return series(fmt.Sprintf("drystone-%d-nodes push/%d", nodes, connections))
 }
 
-// model predicts a cluster whose nodes have machines of their own. benchPage explains it.
+// model predicts the latency and throughput of a cluster whose nodes each have a machine of their
+// own. bench/README.md explains it.
 type model struct {
 	leaderCPU   line    // µs for each write under load, by the number of followers
-	software    line    // ms of a lone write that are not its durable write, by the same
+	software    line    // ms of a lone write without its sync, by the number of followers
 	followerCPU float64 // µs for each write under load
-	bytes       float64 // of a write on its way to one follower
+	bytes       float64 // the bytes sent to one follower for each write
 }
 
 // line is the function base + slope × x.
@@ -50,7 +51,8 @@ func fitLine(xs, ys []float64) line {
 	return line{meanY - slope*meanX, slope}
 }
 
-// fitModel reports false unless the run has measured every cluster size.
+// fitModel fits the model to the run's samples. ok is false unless the run has measured every
+// cluster size.
 func (r *results) fitModel() (m model, ok bool) {
 	var followers, leaderCPU, latency, followerCPU, bytes []float64
 	for _, nodes := range clusterSizes {
@@ -74,7 +76,7 @@ func (r *results) fitModel() (m model, ok bool) {
 	}, true
 }
 
-// The model assumes these of every placement.
+// The model assumes these values for every placement.
 const (
 	assumedCores  = 8
 	assumedSyncMs = 0.5
@@ -82,7 +84,7 @@ const (
 
 // These are the limits of package replica.
 const (
-	maxEntryBytes = 4 << 20 // with so much in flight, a leader proposes no further entry
+	maxEntryBytes = 4 << 20 // with this many bytes in flight, a leader proposes no further entry
 	minSpacingMs  = 4
 	maxWindow     = 8
 )
@@ -91,7 +93,7 @@ const (
 type placement struct {
 	name        string
 	roundTripMs float64 // from the leader to its nearest majority
-	gigabits    float64 // that the leader can send in a second
+	gigabits    float64 // the leader's outgoing bandwidth, per second
 }
 
 var placements = []placement{
@@ -103,12 +105,13 @@ func (p placement) window() float64 {
 	return min(max(math.Floor(p.roundTripMs/minSpacingMs), 1), maxWindow)
 }
 
-// roundMs is the time to commit one entry.
+// roundMs returns the time to commit one entry.
 func (m model) roundMs(p placement, nodes int) float64 {
 	return max(0, m.software.at(nodes-1)) + assumedSyncMs + p.roundTripMs
 }
 
-// ceiling returns the writes a second of any number of callers, and what limits them.
+// ceiling returns the highest rate of writes that any number of callers can reach, and the name of
+// the resource that limits it.
 func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string) {
 	names := []string{"the leader's cores", "applying in order", "bandwidth", "bytes in flight"}
 	rates := []float64{
@@ -120,15 +123,16 @@ func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string)
 	return slices.Min(rates), names[slices.Index(rates, slices.Min(rates))]
 }
 
-// throughput returns the writes a second of callers in a closed loop. Each write waits until its
-// entry may leave, for that entry's round, and for the work on all others.
+// throughput returns the writes per second of callers in a closed loop. Each write waits until the
+// leader may propose its entry, then until that entry is committed, and also for the work on the
+// writes of all other callers.
 func (m model) throughput(p placement, nodes, callers int) float64 {
 	ceiling, _ := m.ceiling(p, nodes)
 	waitMs := (1 + 1/p.window()) * m.roundMs(p, nodes)
 	return float64(callers) / (waitMs/1000 + float64(callers)/ceiling)
 }
 
-// fitTable has the measurements beside the model's values for them.
+// fitTable returns a table of the measurements beside the model's values for them.
 func (m model) fitTable(r *results) table {
 	t := table{{"nodes", "lone push, p50", "fitted", "throughput, relative to one node",
 		"leader's CPU per push", "fitted"}}
@@ -173,5 +177,5 @@ func (m model) predictionTable() table {
 	return t
 }
 
-// roughly formats a prediction, which is good for two digits at best.
+// roughly formats a number with two significant digits. A prediction is no more accurate than that.
 func roughly(v float64) string { return formatDigits(v, 2) }

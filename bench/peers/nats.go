@@ -57,7 +57,8 @@ func measureNATS(ctx context.Context, t *trial) error {
 			}
 			return dialNATS(ctx, t.nodes[0])
 		}
-		// Each side shares one connection, on which the client batches its messages.
+		// The workers share one connection, and so do the producers. The client batches the messages on
+		// each connection.
 		workers, err := dialLeader(consumer)
 		if err != nil {
 			return jobQueue{}, err
@@ -76,7 +77,7 @@ func measureNATS(ctx context.Context, t *trial) error {
 	return nil
 }
 
-// natsDialer also reaches the nodes in simulated zones.
+// natsDialer dials with zones.Dial, so that the client also reaches nodes in simulated zones.
 type natsDialer struct{}
 
 func (natsDialer) Dial(network, address string) (net.Conn, error) {

@@ -20,10 +20,10 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
-// pythonGroup compares the Python package with Celery and RQ.
+// pythonGroup is the row group that compares our Python package with Celery and RQ.
 const pythonGroup = "python"
 
-// pythonWorkloads are like backlogWorkloads. Each slot is a worker process.
+// pythonWorkloads have the form of backlogWorkloads. Each worker slot is a process.
 var pythonWorkloads = []string{"drain/1/0ms", "drain/4/0ms"}
 
 var requestsPerJob = metric{"", true, func(s load.Sample) float64 { return s.Requests }}
@@ -64,7 +64,8 @@ type pythonQueue struct {
 	enqueued int64 // the number of jobs since the workers' start
 }
 
-// measurePython gives the package the addresses of all nodes, beginning with the leader's.
+// measurePython starts a cluster for the workloads of our Python package. The package gets the
+// addresses of all nodes, beginning with the leader's.
 func measurePython(ctx context.Context, t *trial) error {
 	s := &drystoneServer{cluster: t.cluster}
 	if err := s.serve(ctx); err != nil {
@@ -90,7 +91,8 @@ func measurePython(ctx context.Context, t *trial) error {
 	return nil
 }
 
-// openPythonPeer opens the library after which the trial is named.
+// openPythonPeer returns the load of a workload for Celery or RQ, on the Redis server at address.
+// The trial's name selects the library.
 func openPythonPeer(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
 	q := &pythonQueue{
 		trial: t, library: t.name, addresses: address,
@@ -101,8 +103,9 @@ func openPythonPeer(ctx context.Context, t *trial, address, workload string) (lo
 	return q.openDrain(ctx, workload)
 }
 
-// openDrain starts the workers of a workload. They stay up for all its turns, because their start
-// takes longer than a turn, and are paused while a backlog is enqueued.
+// openDrain starts the workers of a workload, and returns its load. The workers stay up for all
+// benchmark turns, because their start takes longer than a turn. They are paused with SIGSTOP while
+// a backlog is enqueued.
 func (q *pythonQueue) openDrain(ctx context.Context, workload string) (load.Turn, error) {
 	if err := q.startWorkers(newDrain(workload).Slots); err != nil {
 		return nil, err
@@ -139,7 +142,8 @@ func (q *pythonQueue) openDrain(ctx context.Context, workload string) (load.Turn
 // startWorkers replaces the workers of the previous workload.
 func (q *pythonQueue) startWorkers(processes int) error {
 	if q.worker != nil {
-		// After a kill, a node would still give a job to a worker's last poll until it has noticed.
+		// After the kill, wait until the nodes are idle. Until a node notices that a worker has gone, it
+		// could still deliver a job to that worker's last poll.
 		if err := q.stopWorker(); err != nil {
 			return err
 		}
@@ -192,7 +196,8 @@ func (q *pythonQueue) enqueue(ctx context.Context, jobs int) error {
 	return nil
 }
 
-// drain resumes the workers. It returns the time until all jobs have run, and the requests in it.
+// drain resumes the workers. It returns the time until all jobs have run, and the number of
+// requests that the servers received in that time.
 func (q *pythonQueue) drain(ctx context.Context) (_ time.Duration, requests float64, _ error) {
 	before, err := q.countRequests()
 	if err != nil {
@@ -210,7 +215,8 @@ func (q *pythonQueue) drain(ctx context.Context) (_ time.Duration, requests floa
 	return elapsed, after - before, err
 }
 
-// awaitRuns waits until there is a run for each job, and fails if there are more runs than jobs.
+// awaitRuns waits until as many jobs have run as were enqueued, and fails if more have run. The
+// file "runs" grows by one byte for each run.
 func (q *pythonQueue) awaitRuns(ctx context.Context) error {
 	for {
 		runs, err := os.Stat(filepath.Join(q.dir, "runs"))
@@ -253,7 +259,8 @@ func countNodeRequests(ctx context.Context, addresses []string) (float64, error)
 	return sumMatches(nodeRequests, metrics.String())
 }
 
-// sumMatches adds up the numbers that a pattern's first group matches. It fails if there are none.
+// sumMatches adds up the numbers in text that the pattern's first capture group matches. It fails
+// if there are none.
 func sumMatches(pattern *regexp.Regexp, text string) (sum float64, _ error) {
 	matches := pattern.FindAllStringSubmatch(text, -1)
 	if matches == nil {

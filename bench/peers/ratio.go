@@ -11,8 +11,9 @@ type ratio struct {
 	margin float64 // half the interval's width; infinite after a single round
 }
 
-// estimateRatio takes a pair of figures for each round. The turns of a round share their clusters
-// and their seconds, so only whole rounds count as independent observations.
+// estimateRatio returns the ratio of the means of ours and theirs, which have one figure for each
+// round. The benchmark turns of a round run on the same clusters and at nearly the same time, so
+// only whole rounds count as independent observations.
 func estimateRatio(ours, theirs []float64) ratio {
 	r := ratio{mean(ours) / mean(theirs), math.Inf(1)}
 	if len(ours) == 1 {

@@ -16,7 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store"
 )
 
-// recorder writes the log of a job library's load to a file, for bench/replay.
+// recorder runs the load of a job library on a cluster, and writes the resulting Raft log to a file
+// for bench/replay.
 type recorder struct {
 	countedLoad
 	nodes int
@@ -92,7 +93,8 @@ func readLog(path string, ends [3]uint64) (*recording.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := wal.Salvage(dir) // unlike a start, it also returns the entries before a snapshot
+	// Unlike a node's start, Salvage also returns the entries before a snapshot.
+	found, err := wal.Salvage(dir)
 	if err != nil {
 		return nil, err
 	}

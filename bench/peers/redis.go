@@ -18,18 +18,22 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
 
-// redisWorkloads are COMMAND/CONNECTIONS. With a p in front, each sends 16 commands at a time.
+// redisWorkloads have the form COMMAND/CONNECTIONS. The prefix p means that each connection sends
+// pipelines of 16 commands.
 var redisWorkloads = []string{
 	"set/50", "set/256", "pset/50", "get/256", redisMixed, "lpush/50", "lpush/256", "plpush/50",
 }
 
-// redisMixed is nine GETs to a SET. redis-benchmark cannot mix commands, so its callers are ours.
+// redisMixed sends nine GETs for each SET. redis-benchmark cannot mix commands, so this workload
+// uses our own callers.
 const redisMixed = "mixed/256"
 
-// redisLoad measures a trial's workloads. leader returns the address to use for the next one.
+// redisLoad measures a trial's workloads over the Redis protocol. leader returns the address to use
+// for the next workload.
 type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)) error
 
-// offerRedis returns the redisLoad of a contender.
+// offerRedis returns the redisLoad of a contender. That redisLoad only sets t.open, which calls
+// open with the current leader's address.
 func offerRedis(
 	open func(ctx context.Context, t *trial, address, workload string) (load.Turn, error),
 ) redisLoad {
@@ -68,7 +72,8 @@ func startRedis(ctx context.Context, c *cluster, program string, flags func(*nod
 	}, func(n *node) bool { return n.ID == 1 && askRedis(n, []string{"PING"}).Text == "PONG" })
 }
 
-// askRedis returns the reply to the last command, or the zero value after an error.
+// askRedis sends commands to a node on a new connection. It returns the reply to the last command,
+// or the zero value after an error.
 func askRedis(n *node, commands ...[]string) (last respclient.Reply) {
 	if conn, err := respclient.Dial(n.HTTP, time.Second); err == nil {
 		defer conn.Close()
@@ -77,7 +82,8 @@ func askRedis(n *node, commands ...[]string) (last respclient.Reply) {
 	return last
 }
 
-// exchange sends a packet of commands, and returns the last reply. An error reply is an error.
+// exchange sends a packet that contains the given number of commands, and returns the last reply.
+// It returns an error if any reply is an error reply.
 func exchange(conn *respclient.Conn, packet []byte, commands int) (r respclient.Reply, err error) {
 	for _, err = conn.Write(packet); err == nil && commands > 0; commands-- {
 		if r, err = conn.Receive(); r.ErrorCode() != "" {
@@ -102,10 +108,11 @@ func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 	})
 }
 
-// openRedisPort runs redis-benchmark for each turn. That takes a count and not a duration, so the
-// count follows from the rate of the last turn.
+// openRedisPort returns a load that runs redis-benchmark once for each benchmark turn, except for
+// redisMixed. redis-benchmark takes a count of requests and not a duration, so the count is
+// estimated from the rate of the previous turn.
 func openRedisPort(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
-	t.minTurn = 400 * time.Millisecond // redis-benchmark connects anew
+	t.minTurn = 400 * time.Millisecond // redis-benchmark connects anew in each turn
 	if strings.HasPrefix(workload, "get/") || workload == redisMixed {
 		if _, err := benchmarkRedis(ctx, address, "pset/50", 3*load.Keys); err != nil {
 			return nil, err
@@ -132,7 +139,7 @@ func benchmarkRedis(ctx context.Context, address, workload string, count int) (
 	if pipelined {
 		arguments = append(arguments, "-P", "16")
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute) // it spins if it cannot connect
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // redis-benchmark spins if it cannot connect
 	defer cancel()
 	output, err := exec.CommandContext(ctx, "redis-benchmark", arguments...).CombinedOutput()
 	if err != nil {
@@ -180,7 +187,8 @@ func openRedisMixed(ctx context.Context, address string) (load.Turn, error) {
 	return load.InTurns(ctx, calls), nil
 }
 
-// skipRedisReply reads the reply to a GET or a SET, and returns an error if it is one.
+// skipRedisReply reads and discards the reply to a GET or a SET. It returns an error for an error
+// reply.
 func skipRedisReply(r *bufio.Reader) error {
 	line, err := r.ReadSlice('\n')
 	if err != nil || line[0] == '+' {
@@ -196,7 +204,7 @@ func skipRedisReply(r *bufio.Reader) error {
 	return err
 }
 
-// redisRows compares each of redisWorkloads.
+// redisRows returns a row for each of redisWorkloads, which compares drystone with Redis.
 func redisRows() (all []row) {
 	for _, workload := range redisWorkloads {
 		command, connections := splitWorkload(workload)

@@ -57,7 +57,7 @@ func (r *results) print(w io.Writer) {
 	}
 }
 
-// seriesTable has the medians of every series.
+// seriesTable returns a table with the medians of every series.
 func (r *results) seriesTable() table {
 	t := table{{"medians", "per second", "p50 ms", "p99 ms", "CPU µs/op", "of which leader",
 		"switches/op", "seconds"}}

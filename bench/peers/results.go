@@ -11,13 +11,13 @@ import (
 	"github.com/drystone-store/drystone/bench/zones"
 )
 
-// results is what one run has measured, and its file's format.
+// results holds the measurements of one run. Its JSON encoding is the format of the result files.
 type results struct {
 	Command  string                   `json:"command"`
 	Scale    float64                  `json:"scale"`
 	Machine  machine                  `json:"machine"`
 	Rows     []string                 `json:"rows"`
-	Delays   int                      `json:"delays,omitempty"` // see plan
+	Delays   int                      `json:"delays,omitempty"` // see plan.delays
 	Zones    zones.Delays             `json:"zones,omitzero"`
 	Samples  map[series][]load.Sample `json:"samples"` // by round; see series.beside
 	Failures []string                 `json:"failures,omitempty"`
@@ -25,7 +25,7 @@ type results struct {
 	plan plan
 }
 
-// save does nothing if path is empty.
+// save writes the results to path as JSON. It does nothing if path is empty.
 func (r *results) save(path string) error {
 	if path == "" {
 		return nil
@@ -73,9 +73,11 @@ func (r *results) medians(s series) (m load.Sample) {
 // comparison is the outcome of a row.
 type comparison struct {
 	row
-	run           *results
-	baseline      series  // empty if none was measured
-	value, theirs float64 // means of ours and of the baseline; without a baseline, the median
+	run      *results
+	baseline series // empty if none was measured
+	// value is the mean of drystone's figures, and theirs is the mean of the baseline's. Without a
+	// baseline, value is the median, or the maximum for a row with ofWorstRound.
+	value, theirs float64
 	ratio         ratio
 }
 
@@ -139,7 +141,8 @@ func (r *results) comparisons() (all []comparison) {
 // isComplete reports whether the row has a baseline's figure, or needs none.
 func (c comparison) isComplete() bool { return c.baseline != "" || len(c.baselines) == 0 }
 
-// checkLimit returns an error if the ratio, or else the figure itself, exceeds the row's limit.
+// checkLimit returns an error if the ratio exceeds the row's limit. In a row without baselines, the
+// limit applies to the figure itself.
 func (c comparison) checkLimit() error {
 	figure := c.value
 	if c.baseline != "" {

@@ -57,7 +57,7 @@ func (t *trial) startRiver(ctx context.Context, database, program *node) error {
 	})
 }
 
-// stopAfter stops the workers of bench/river when ctx ends, or they would go on polling.
+// stopAfter stops the workers of bench/river when ctx ends. Otherwise they would go on polling.
 func (t *trial) stopAfter(ctx context.Context, program *node) {
 	t.clients.Go(func() {
 		<-ctx.Done()
@@ -100,8 +100,9 @@ func (o *options) findPostgres() (string, error) {
 	return filepath.Dir(servers[len(servers)-1]), nil
 }
 
-// makePostgresDir creates a data directory, and returns the command that runs a program as its
-// owner. PostgreSQL refuses to run as root, so root gives the directory to the user nobody.
+// makePostgresDir creates a data directory, and returns a command prefix that runs a program as the
+// directory's owner. PostgreSQL refuses to run as root, so if this process is root, it gives the
+// directory to the user nobody. Otherwise the prefix is empty.
 func (c *cluster) makePostgresDir(dir string) (asOwner []string, _ error) {
 	if err := os.Mkdir(dir, 0o700); err != nil || os.Geteuid() != 0 {
 		return nil, err

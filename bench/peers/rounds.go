@@ -17,9 +17,9 @@ import (
 type plan struct {
 	rows        []row
 	experiments []experiment // each runs alone, and measures its workloads itself
-	contenders  []experiment // each only starts its cluster and sets trial.open, to take turns
+	contenders  []experiment // each only starts its cluster and sets trial.open, for the contests
 	maxMargin   float64      // if not 0, a larger uncertainty of a ratio is reported as noise
-	delays      int          // the flag -delays of `make interference`, from which its rows follow
+	delays      int          // the flag -delays of `make interference`, which determines its rows
 }
 
 // addLimited adds a row with a limit, for the modes that check drystone against itself.
@@ -36,7 +36,7 @@ type experiment struct {
 	name  string
 	nodes int
 	run   func(context.Context, *trial) error
-	// workloads are all that run can measure, in the order in which it does.
+	// workloads lists every workload that run can measure, in the order in which run measures them.
 	workloads []string
 }
 
@@ -75,7 +75,8 @@ var contenders = append([]experiment{
 	{"celery", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
 	{"rq", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
 	{"drystone-log", 3, drystoneLog.start, libraryWorkloads},
-	// These have clusters of their own: keys and stacks would burden the other workloads.
+	// These workloads have clusters of their own, because idempotency keys and the goroutine stacks of
+	// 10,000 callers would burden the other workloads.
 	{"drystone-log-keyed", 3, drystoneLog.start, []string{"keyed/1024"}},
 	{"drystone-log-many", 3, drystoneLog.start, []string{"write/10000"}},
 	{"drystone-log-new", 3, drystoneLog.start, []string{idle}},
@@ -87,7 +88,8 @@ var contenders = append([]experiment{
 	{"floor", 3, libraryName("floor").start, []string{"write/64", "write/256", "write/1024"}},
 }, sizeExperiments()...)
 
-// experiments measure events and long phases, which cannot be cut into turns.
+// experiments each run alone. They measure single events and long phases, which cannot be split
+// into benchmark turns.
 var experiments = []experiment{
 	{"drystone", 3, measureDrystone, []string{failover}},
 	{"etcd", 3, measureEtcd, []string{failover}},
@@ -107,7 +109,8 @@ func sizeExperiments() (all []experiment) {
 	return all
 }
 
-// series names what is measured once in each round: "EXPERIMENT WORKLOAD".
+// series names one workload of one experiment, as "EXPERIMENT WORKLOAD". It has one sample for each
+// round.
 type series string
 
 func (s series) system() string {
@@ -120,8 +123,9 @@ func (s series) workload() string {
 	return workload
 }
 
-// beside returns the name for the samples of s from its turns with ours. A baseline may take turns
-// with several series, and a ratio must use the same turns on both sides.
+// beside returns the name under which the samples of s are stored when s is in a contest with ours.
+// A baseline may be in contests with several series of drystone, and both sides of a ratio must
+// come from the same contest.
 func (s series) beside(ours series) series {
 	if s == ours {
 		return s
@@ -129,7 +133,7 @@ func (s series) beside(ours series) series {
 	return s + " beside " + ours
 }
 
-// String leaves out the part that beside adds.
+// String returns the name without the suffix that beside adds.
 func (s series) String() string {
 	name, _, _ := strings.Cut(string(s), " beside ")
 	return name
@@ -141,20 +145,22 @@ func isDrystone(system string) bool { return strings.HasPrefix(system, "drystone
 type trial struct {
 	*cluster
 	name      string
-	workloads []string // those that the chosen rows need
+	workloads []string // the workloads that the chosen rows need
 	samples   map[series]load.Sample
 
 	// open connects the callers of a contender's workload. They disconnect when ctx ends.
 	open    func(ctx context.Context, workload string) (load.Turn, error)
-	clients sync.WaitGroup // has the clients that take time to disconnect
+	clients sync.WaitGroup // waits for the clients that take time to disconnect
 	minTurn time.Duration
-	// beforeTurn, if not nil, prepares a turn of a length. Its time and usage are not measured.
+	// beforeTurn, if not nil, runs before each benchmark turn, and receives the turn's length. Its
+	// time and usage are not measured.
 	beforeTurn func(length time.Duration) error
 }
 
 func (t *trial) series(workload string) series { return series(t.name + " " + workload) }
 
-// measure takes the sample of a workload, and fails if one of its operations has.
+// measure calls take, and stores its sample for the workload. It returns an error if any operation
+// in the sample has failed.
 func (t *trial) measure(
 	ctx context.Context, workload string, take func() (load.Sample, error),
 ) error {
@@ -175,7 +181,8 @@ func (t *trial) measure(
 	return t.keep(workload, sample)
 }
 
-// keep stores the sample of a workload, unless it is not valid.
+// keep stores the sample of a workload. It returns an error instead if an operation has failed, or
+// if none has succeeded in a workload other than failover.
 func (t *trial) keep(workload string, sample load.Sample) error {
 	switch {
 	case sample.Failures > 0:
@@ -197,8 +204,9 @@ type round struct {
 	mu sync.Mutex // guards Failures and progress while clusters start
 }
 
-// run saves the results after each step. Every other round takes the experiments in reverse order,
-// so that a drift of the machine's speed favors none.
+// run runs the contests, and then the experiments that run alone. It saves the results after each
+// step. Every second round runs those experiments in reverse order, so that a drift of the
+// machine's speed favors none of them.
 func (r *round) run(ctx context.Context) error {
 	for _, e := range r.plan.contenders {
 		if contests := r.contests(e); contests != nil {
@@ -242,8 +250,8 @@ func (r *round) add(s series, sample load.Sample) {
 	fmt.Fprintf(r.progress, "round %d: %s: %s\n", r.number, s, formatSample(sample))
 }
 
-// attempt reports whether a step has succeeded. It retries once, since an election can spoil a
-// measurement of any system. A second failure goes into the results.
+// attempt runs step, and reports whether it has succeeded. It retries once, since an election can
+// spoil a measurement of any system. A second failure is recorded in Failures.
 func (r *round) attempt(ctx context.Context, name string, step func() error) bool {
 	const attempts = 2
 	for n := 1; n <= attempts && ctx.Err() == nil; n++ {
@@ -262,7 +270,8 @@ func (r *round) attempt(ctx context.Context, name string, step func() error) boo
 	return false
 }
 
-// newTrial returns nil if the experiment has none of the wanted series.
+// newTrial returns a trial of the experiment's wanted series, or nil if none of its series is
+// wanted.
 func (e experiment) newTrial(wanted []series) *trial {
 	t := &trial{name: e.name, samples: map[series]load.Sample{}}
 	for _, workload := range e.workloads {

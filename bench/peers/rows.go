@@ -22,7 +22,7 @@ type row struct {
 
 // hasSameFigure reports whether two rows differ only in their baselines.
 func (r row) hasSameFigure(other row) bool {
-	// Several metrics have the same unit.
+	// Several metrics have the same unit, so also compare the values that they take from a probe.
 	probe := load.Sample{Seconds: 1, P50: 2, P99: 3, Max: 4, Late: 5}
 	return r.ours == other.ours && r.metric.unit == other.metric.unit &&
 		r.metric.of(probe) == other.metric.of(probe)
@@ -47,7 +47,7 @@ var (
 
 const peersGroup, librariesGroup = "peers", "libraries"
 
-// defaultGroups have the rows that run unless -rows names others.
+// defaultGroups are the row groups that run unless -rows selects other rows.
 var defaultGroups = []string{
 	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, groupsGroup,
 	transactionsGroup, scriptsGroup, pythonGroup,
@@ -135,7 +135,7 @@ var libraryRows = slices.Concat(
 	}, {
 		name: "keyed/1024", title: "in process with keys, 1024 callers", metric: throughput,
 		ours: "drystone-log-keyed keyed/1024", long: true,
-		// hashicorp/raft does not deduplicate, so it is no baseline here.
+		// hashicorp/raft does not deduplicate, so it is not a baseline here.
 		baselines: []series{"dragonboat keyed/1024"},
 	}, {
 		name: "log/10000", title: "in process, 10000 callers", metric: throughput,
@@ -159,8 +159,10 @@ var libraryRows = slices.Concat(
 	},
 )
 
-// libraryPeers leaves out hashicorp/raft's defaults beyond their batch size. When proposals stop,
-// as at the end of a turn, it sends only one batch of its backlog every 75 ms.
+// libraryPeers returns the baselines for an in-process workload. It includes hashicorp/raft with
+// its default settings only if the commands in flight fit into one of its batches. When proposals
+// stop, as at the end of a benchmark turn, that library sends only one batch of its backlog every
+// 75 ms.
 func libraryPeers(workload series) []series {
 	const hashicorpBatch = 64
 	peers := []series{"dragonboat " + workload, "hashicorp-tuned " + workload}
@@ -178,7 +180,8 @@ func inGroup(group string, lists ...[]row) []row {
 	return all
 }
 
-// perCallers returns a row for each number of callers, which replaces # in the pattern.
+// perCallers returns a copy of pattern for each number of callers in counts, with # replaced by
+// that number.
 func perCallers(pattern row, counts ...int) (all []row) {
 	for _, callers := range counts {
 		fill := strings.NewReplacer("#", fmt.Sprint(callers)).Replace
@@ -197,7 +200,7 @@ func perCallers(pattern row, counts ...int) (all []row) {
 	return all
 }
 
-// sizeRows have the series that the model is fitted to.
+// sizeRows returns the rows for each cluster size. The model is fitted to their series.
 func sizeRows() (all []row) {
 	for _, nodes := range clusterSizes {
 		name, title := fmt.Sprint("nodes/", nodes), fmt.Sprint("a cluster of ", nodes)
@@ -212,8 +215,8 @@ func sizeRows() (all []row) {
 	return all
 }
 
-// selectRows returns the standard plan with only the rows that a list names: by name, by group, or
-// by the part before a slash.
+// selectRows returns the standard plan with only the rows that the comma-separated list selects. An
+// element is a row's name, a row group, or the part of a row's name before a slash.
 func selectRows(list string) (plan, error) {
 	p := plan{experiments: experiments, contenders: contenders}
 	names := strings.Split(list, ",")
@@ -233,8 +236,9 @@ func selectRows(list string) (plan, error) {
 	return p, nil
 }
 
-// selectSeries returns the series of the rows. If systems is not empty, it leaves out those of
-// other systems. A name also stands for its variants: hashicorp includes hashicorp-tuned.
+// selectSeries returns the series of the rows. If the comma-separated list systems is not empty, it
+// returns only the series of those systems. A name also stands for its variants: hashicorp includes
+// hashicorp-tuned.
 func selectSeries(rows []row, systems string) (wanted []series, _ error) {
 	for _, r := range rows {
 		wanted = append(append(wanted, r.ours), r.baselines...)
@@ -258,7 +262,7 @@ func selectSeries(rows []row, systems string) (wanted []series, _ error) {
 	return kept, nil
 }
 
-// newRow returns a row with at most one baseline; "" is none.
+// newRow returns a row with one baseline, or with none if baseline is "".
 func newRow(name, title string, m metric, ours, baseline string) row {
 	r := row{name: name, title: title, metric: m, ours: series(ours)}
 	if baseline != "" {

@@ -14,8 +14,9 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// scaleMode fills one node with keys, and another with the items of a stack, and measures what they
-// cost. Ten times as many should cost about ten times as much, and a write always the same.
+// scaleMode fills one node with keys, and another with the items of a stack, and measures what
+// these values cost. Ten times as many values should cost about ten times as much, while the cost
+// of a write should stay the same.
 func scaleMode(o *options) func(context.Context) error {
 	o.rounds, o.duration = 1, 5*time.Second
 	values := counts{100_000, 1_000_000}
@@ -23,7 +24,8 @@ func scaleMode(o *options) func(context.Context) error {
 	size := flag.Uint("size", 100, "size of each value in bytes")
 	setUsage("make scale VALUES=COUNT,...", nil)
 	return func(ctx context.Context) error {
-		// A node with GOGC allocates no ballast, which would count as the memory of its values.
+		// If GOGC is set, a node allocates no heap ballast. The ballast would be counted as memory of the
+		// values.
 		if err := os.Setenv("GOGC", "100"); err != nil {
 			return err
 		}
@@ -57,8 +59,8 @@ func scalePlan(values []int, size int) (p plan) {
 	return p
 }
 
-// measureScale starts the node three times: without snapshots, then so that it saves one while
-// clients write, and then from that snapshot.
+// measureScale starts the node three times: first without snapshots, then so that it saves a
+// snapshot while clients write, and finally from that snapshot.
 func (l large) measureScale(ctx context.Context, kind string, count int, item []byte) error {
 	const never, soon = 1 << 50, 200 // entries until a snapshot
 	n := l.nodes[0]
@@ -122,7 +124,8 @@ func (l large) restart(ctx context.Context, snapshotEntries uint64) error {
 	return l.server.awaitUpgraded(ctx)
 }
 
-// writeUntil measures a few clients whose writes leave the size of the state as it is.
+// writeUntil measures a few clients that push and pop, until done returns true. Their writes leave
+// the size of the state unchanged.
 func (l large) writeUntil(ctx context.Context, workload string, done func() bool) error {
 	const callers = 16
 	ctx, disconnect := context.WithCancel(ctx)

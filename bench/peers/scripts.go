@@ -21,11 +21,11 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// scriptsGroup has the job libraries for Redis, which do their work in Lua scripts.
+// scriptsGroup is the row group of the job libraries for Redis, which do their work in Lua scripts.
 const scriptsGroup = "scripts"
 
-// scriptWorkloads are LIBRARY/WORKERS. A worker of asynq fetches one job at a time, so a single one
-// measures the latency of a write, and several the throughput.
+// scriptWorkloads have the form LIBRARY/WORKERS. A worker of asynq fetches one job at a time, so a
+// single worker measures the latency of a write, and several workers measure the throughput.
 var scriptWorkloads = []string{"bullmq/1", "asynq/1", "asynq/8"}
 
 // scriptCallers is the number of producers, and the concurrency of all workers together.
@@ -47,7 +47,8 @@ func openScripts(ctx context.Context, t *trial, address, workload string) (load.
 	if library == "bullmq" {
 		return openBullMQ(ctx, t, address)
 	}
-	// The workers poll an empty queue, which would load the machine during other systems' turns.
+	// The workers poll an empty queue, which would load the machine during the benchmark turns of
+	// other systems. So gate is locked between this system's turns, which blocks their scripts.
 	var gate sync.RWMutex
 	turn, err := openAsynq(ctx, t.cluster, address, workers, &gate).start(ctx, t, scriptCallers)
 	resume := func() {}
@@ -80,7 +81,8 @@ func (c asynqConnection) MakeRedisClient() any {
 
 func (c asynqConnection) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, command redis.Cmder) error {
-		// Only scripts take the lock: a new connection's handshake runs within a script's hook.
+		// Only scripts take the lock. A new connection's handshake runs within the hook of a script,
+		// which already holds the lock.
 		if isScript(command) {
 			c.gate.RLock()
 			defer c.gate.RUnlock()
@@ -150,7 +152,8 @@ func openBullMQ(ctx context.Context, t *trial, address string) (load.Turn, error
 		return nil, err
 	}
 	wait := sync.OnceValue(p.wait)
-	t.clients.Go(func() { _ = wait() }) // the end of ctx kills it; a turn reports an earlier end
+	// The process is killed when ctx ends. If it exits earlier, the next turn returns the error.
+	t.clients.Go(func() { _ = wait() })
 	samples := bufio.NewScanner(p.stdout)
 	return func(d time.Duration) (s load.Sample, err error) {
 		fmt.Fprintln(p.stdin, d.Milliseconds())
@@ -170,8 +173,8 @@ type bullMQProcess struct {
 	stderr  bytes.Buffer
 }
 
-// startBullMQ passes a program the address, the number of callers, the size of a job, and more
-// arguments. The caller must call wait.
+// startBullMQ runs the JavaScript source in program with Node.js. Its arguments are address, the
+// number of callers, the size of a job, and then the values in more. The caller must call wait.
 func startBullMQ(ctx context.Context, c *cluster, program, address string, more ...any) (
 	_ *bullMQProcess, err error,
 ) {

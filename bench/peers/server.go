@@ -11,14 +11,15 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// server is a running cluster that clients reach over the network. To add a peer, implement it, and
-// add an entry to contenders and rows that name the entry.
+// server is a running cluster that clients reach over the network. To add a peer, implement this
+// interface, add an entry to contenders, and add rows that name that entry.
 type server interface {
-	// connect returns the calls of a number of callers, who send an operation to a node. Every server
-	// has the operations "put", "get" and "mixed". The connections close when ctx ends. In the
+	// connect returns one call for each of callers, which sends the operation to the node to. Every
+	// server has the operations "put", "get" and "mixed". The connections close when ctx ends. In the
 	// zones, only "put" and "get" are used, and each call must be safe for concurrent use.
 	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
-	// warm writes every key, and waits until the work that the nodes do after their start is over.
+	// warm writes every key, and waits until the nodes have finished the background work that follows
+	// their start.
 	warm(ctx context.Context) error
 	leads(ctx context.Context, n *node) bool
 }
@@ -27,8 +28,8 @@ type server interface {
 // except in the zones (see arrivals).
 const failover = "failover"
 
-// mix returns a call that makes nine reads and a write in turn. Each caller starts at another point
-// of that cycle, so the writes do not come in waves.
+// mix returns a call that cycles through nine reads and one write. The caller's number sets its
+// starting point in that cycle, so that the writes of all callers do not come in waves.
 func mix(caller int, read, write load.Call) load.Call {
 	turn := caller
 	return func(ctx context.Context, key int) error {
@@ -45,8 +46,9 @@ func splitWorkload(workload string) (operation string, callers int) {
 	return operation, callers
 }
 
-// measureServer warms a server up, and offers its workloads at the leader. It measures a failover
-// at once.
+// measureServer warms a server up. If the trial's workload is failover, it measures it immediately.
+// Otherwise it sets t.open, which connects a workload's callers to the leader, or in the zones to
+// the nodes that the workload names.
 func measureServer(ctx context.Context, t *trial, s server) error {
 	if err := s.warm(ctx); err != nil {
 		return err
@@ -74,8 +76,9 @@ func measureServer(ctx context.Context, t *trial, s server) error {
 	return nil
 }
 
-// warmUp fills a new cluster's state and grows its heaps. It lets the cluster settle before and
-// after: drystone's first log segment is small, so the fill uses up the first spare one.
+// warmUp calls fill, which fills a new cluster's state and grows its heaps. It calls settle both
+// before and after: drystone's first log segment is small, so the fill uses up the first spare
+// segment.
 func warmUp(fill, settle func() error) error {
 	for _, step := range []func() error{settle, fill, settle} {
 		if err := step(); err != nil {
@@ -97,8 +100,8 @@ func fillKeys(ctx context.Context, c *cluster, s server) error {
 }
 
 // measureFailover kills the leader, and measures the time until the next write succeeds. It starts
-// a write at each survivor every few milliseconds and waits for none, so that no timeout or backoff
-// of a client counts against the server.
+// a write at each surviving node every few milliseconds, without waiting for the earlier writes, so
+// that no timeout or backoff of a client counts against the server.
 func measureFailover(ctx context.Context, c *cluster, s server) (load.Sample, error) {
 	const interval, timeout = 4 * time.Millisecond, time.Minute
 	load.Sleep(ctx, c.warmUp) // the followers catch up

@@ -10,8 +10,9 @@ import (
 
 const transactionsGroup = "transactions"
 
-// transactionWorkloads are transactions/PRODUCERS. A lone producer waits until a worker has its
-// job. Several producers do not wait, since they would only measure the relay's poll interval.
+// transactionWorkloads have the form transactions/PRODUCERS. A lone producer waits until a worker
+// has received its job. With several producers, they do not wait, because the result would then
+// only reflect the poll interval of the outbox's relay.
 var transactionWorkloads = []string{"transactions/1", "transactions/16"}
 
 func isTransactions(workload string) bool { return strings.HasPrefix(workload, "transactions/") }
@@ -25,7 +26,8 @@ func transactionRows() (all []row) {
 	return all
 }
 
-// measureOutbox has three nodes of drystone, and then the two processes of measureRiver.
+// measureOutbox starts the five processes for drystone's outbox: three nodes of drystone, and then
+// PostgreSQL and bench/river, as in measureRiver.
 func measureOutbox(ctx context.Context, t *trial) error {
 	all := t.nodes
 	t.nodes = all[:3]

@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// A turn is short, so that the machine's speed is the same for all systems. But it lasts for
-// several calls of the slowest system, or it would measure only how the load starts and ends.
+// A benchmark turn is short, so that the machine's speed is the same for all systems. But it lasts
+// for at least minCallsPerTurn calls of the slowest system. Otherwise it would measure only how the
+// load starts and ends.
 const minCallsPerTurn = 5
 
 // side is one series of a contest, on a running cluster.
@@ -21,9 +22,9 @@ type side struct {
 	workload string
 
 	turn   load.Turn
-	sample load.Sample   // of the turns so far
-	used   load.Usage    // by the nodes in these turns
-	debt   time.Duration // the CPU time that the nodes have used just after them
+	sample load.Sample   // covers all turns so far
+	used   load.Usage    // the nodes' usage for these turns
+	debt   time.Duration // the CPU time of the nodes' leftover work after each turn
 }
 
 // takeTurns warms the sides up, and lets them take turns until each has run for about total. The
@@ -64,7 +65,8 @@ func takeTurns(ctx context.Context, sides []side, total time.Duration) ([]load.S
 	return samples, nil
 }
 
-// prepare connects the callers and warms them up. It returns the shortest turn that suits them.
+// prepare connects the callers and warms them up. It returns the shortest benchmark turn that this
+// side needs.
 func (s *side) prepare(ctx context.Context) (minTurn time.Duration, err error) {
 	if s.turn, err = s.open(ctx, s.workload); err != nil {
 		return 0, err
@@ -77,7 +79,7 @@ func (s *side) prepare(ctx context.Context) (minTurn time.Duration, err error) {
 	return max(s.minTurn, time.Duration(minCallsPerTurn*sample.P50)*time.Millisecond), err
 }
 
-// setUpTurn runs beforeTurn, and waits for the work that it leaves to the nodes.
+// setUpTurn runs beforeTurn, and waits until the nodes have finished the work that it causes.
 func (s *side) setUpTurn(length time.Duration) error {
 	if s.beforeTurn == nil {
 		return nil
@@ -125,8 +127,9 @@ func (c *cluster) awaitIdle() time.Duration {
 	return max(0, last-first) // a child process may have ended
 }
 
-// result adds to the turns the time that their leftover work would have taken on all cores.
-// Otherwise a system would gain from putting work off.
+// result returns the side's sample. It adds to the measured time the time that the leftover work
+// (debt) would have taken on all cores. Otherwise a system would gain from deferring work until
+// after its turn.
 func (s *side) result() load.Sample {
 	sample := s.sample
 	count := sample.PerSecond * sample.Seconds
@@ -136,14 +139,14 @@ func (s *side) result() load.Sample {
 	return sample
 }
 
-// idle is the workload without callers. Its operation is one second.
+// idle is the workload without callers. Each second counts as one operation.
 const idle = "idle"
 
-// offerIdle makes a trial measure that workload.
+// offerIdle sets t.open so that the trial measures the idle workload.
 func (t *trial) offerIdle() {
 	t.minTurn = time.Second // many heartbeats
 	t.open = func(ctx context.Context, _ string) (load.Turn, error) {
-		load.Sleep(ctx, time.Second) // a node of drystone is idle only a second after its last work
+		load.Sleep(ctx, time.Second) // a drystone node goes idle one second after its last work
 		return sumTurns(func(d time.Duration) (load.Sample, error) {
 			began := time.Now()
 			load.Sleep(ctx, d)
@@ -152,7 +155,9 @@ func (t *trial) offerIdle() {
 	}
 }
 
-// sumTurns adapts a load that reports each turn alone. Its percentiles are means over the turns.
+// sumTurns converts measure, whose sample covers a single benchmark turn, into a load.Turn, whose
+// sample covers all turns since the warm-up. The percentiles are means over the turns, weighted by
+// their numbers of operations.
 func sumTurns(measure func(time.Duration) (load.Sample, error)) load.Turn {
 	var seconds, count, p50, p99 float64
 	warm := false

@@ -18,7 +18,7 @@ import (
 // WAITAOF alone can wait for a replica's next periodic report, which takes up to a second.
 var waitCommands = [][]string{{"WAIT", "1", "0"}, {"WAITAOF", "1", "1", "0"}}
 
-// setWorkload has callers of our own, because redis-benchmark cannot send waitCommands.
+// setWorkload uses our own callers, because redis-benchmark cannot send waitCommands.
 const setWorkload = "set/50"
 
 func valkeyRows() (all []row) {
@@ -53,7 +53,7 @@ func (measure redisLoad) onValkey(ctx context.Context, t *trial) error {
 		return err
 	}
 	t.clientsWait = true
-	t.minTurn = 400 * time.Millisecond // its slowest replies, which a turn waits for, take 50 ms
+	t.minTurn = 400 * time.Millisecond // a turn waits for Valkey's slowest replies, of 50 ms
 	return measure(ctx, t, func() (string, error) { return primary.HTTP, nil })
 }
 
@@ -95,7 +95,7 @@ func openSets(ctx context.Context, t *trial, address, workload string) (load.Tur
 	_, callers := splitWorkload(workload)
 	calls := make([]load.Call, callers)
 	for i := range calls {
-		conn, err := respclient.Dial(address, 24*time.Hour) // ctx limits its life
+		conn, err := respclient.Dial(address, 24*time.Hour) // the connection closes when ctx ends
 		if err != nil {
 			return nil, err
 		}

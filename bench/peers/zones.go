@@ -41,11 +41,13 @@ func newZoneRow(workload, title string) row {
 	return newRow("zones/"+workload, title, p50, "drystone-zones "+workload, "etcd-zones "+workload)
 }
 
-// The Go client and the status requests use the default transport's dialer. A transport in the
-// client's options would replace its own connection pool, which is part of what is measured.
+// init makes the default transport dial with zones.Dial, because the Go client and the status
+// requests use that transport's dialer. Passing a transport in the client's options would replace
+// the client's own connection pool, which is part of what is measured.
 func init() { http.DefaultTransport.(*http.Transport).DialContext = zones.Dial }
 
-// inZones returns a contender that runs with each node in a zone, for the rows that name it.
+// inZones returns a contender that calls run with each node in a simulated zone of its own. Its
+// workloads are those of the zoneRows that name it.
 func inZones(name string, run func(context.Context, *trial) error) experiment {
 	e := experiment{name: name, nodes: 3}
 	for _, r := range zoneRows {
@@ -54,7 +56,8 @@ func inZones(name string, run func(context.Context, *trial) error) experiment {
 		}
 	}
 	e.run = func(ctx context.Context, t *trial) error {
-		t.minTurn = 500 * time.Millisecond // a turn starts with empty queues, which flatters a system
+		// Short benchmark turns would flatter a system, because each turn starts with empty queues.
+		t.minTurn = 500 * time.Millisecond
 		if err := t.moveToZones(); err != nil {
 			return err
 		}
@@ -106,7 +109,7 @@ func (p *plan) checkZones(o *options) error {
 	return nil
 }
 
-// zoneTable returns a line for each system in each row of latencies in the zones.
+// zoneTable returns the table of latencies in the zones, with a line for each system in each row.
 func zoneTable(all []comparison) table {
 	t := table{{"", "system", "median", "drystone's ratio to it", "p99", "CPU", "syncs"}}
 	var previous series
