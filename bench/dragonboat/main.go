@@ -1,5 +1,5 @@
-// Command dragonboat is bench/node for the library dragonboat. It is a module of its own, because
-// that library takes long to compile.
+// Command dragonboat runs one node of the dragonboat library, as bench/node does for the other
+// libraries. It is a module of its own, because dragonboat takes long to compile.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() { library.Run(os.Args[1:], open) }
 
 const (
 	shard   = 1
-	timeout = 10 * time.Second // of a request
+	timeout = 10 * time.Second // for each request
 )
 
 // node uses the library's fastest form: the log store tan, and asynchronous proposals, which need

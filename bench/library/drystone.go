@@ -65,7 +65,8 @@ func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
 	return err
 }
 
-// Producer proposes batches. Release 0.5 has none, so there it waits for each command.
+// Producer returns a call that proposes size commands as one batch. Release 0.5 has no
+// ProposeBatch, so with that release the call proposes the commands one by one.
 func (l *drystoneLog) Producer(size int) load.Call {
 	batcher, hasBatches := any(l.Log).(interface {
 		ProposeBatch(context.Context, string, [][]byte) ([][]byte, error)
@@ -88,7 +89,8 @@ func (l *drystoneLog) Producer(size int) load.Call {
 	}
 }
 
-// Leads is false until a new cluster has left version 1, which has no batches.
+// Leads reports whether this node is the leader. It returns false while a new cluster is still at
+// cluster version 1, which does not support batches.
 func (l *drystoneLog) Leads(ctx context.Context) bool {
 	var status client.Status
 	return l.Node().Read(ctx, "status", nil, &status) == nil && status.Role == "leader" &&

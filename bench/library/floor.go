@@ -48,7 +48,7 @@ func openFloor(c Config) (Log, error) {
 type floorLeader struct {
 	file         *Ring
 	followers    []net.Conn
-	acknowledged chan uint64 // the number of bytes that a follower has made durable
+	acknowledged chan uint64 // receives the total number of bytes that a follower has made durable
 
 	mu       sync.Mutex
 	pending  sync.Cond     // signals that commands is not empty
@@ -68,7 +68,8 @@ func (l *floorLeader) Propose(_ context.Context, command []byte) error {
 	return nil
 }
 
-// takeBatch waits for commands, and returns them. The next batch reuses buffer.
+// takeBatch waits for commands, and returns them with the channel on which their callers wait. The
+// next batch is collected in buffer.
 func (l *floorLeader) takeBatch(buffer []byte) (batch []byte, done chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,7 +115,8 @@ func (l *floorLeader) readAcknowledgements(follower net.Conn) error {
 	}
 }
 
-// follow makes all that has arrived durable with one write, acknowledges it, and applies it.
+// follow runs a follower. It repeatedly makes the commands that have arrived durable with one
+// write, acknowledges them, and applies them.
 func follow(listener net.Listener, file *Ring) error {
 	leader, err := listener.Accept()
 	if err != nil {
@@ -142,7 +144,8 @@ func follow(listener net.Listener, file *Ring) error {
 	}
 }
 
-// floorFollower is never asked to propose.
+// floorFollower is the Log of a follower. The embedded Log is nil, because the benchmark proposes
+// only on the leader.
 type floorFollower struct{ Log }
 
 func (floorFollower) Leads(context.Context) bool { return false }
@@ -178,7 +181,8 @@ func CreateRing(dir string) (*Ring, error) {
 	return &Ring{File: synchronous}, err
 }
 
-// Append returns when data is durable.
+// Append writes data after the previous write, or at the start of the file if it does not fit
+// there. It returns when data is durable.
 func (r *Ring) Append(data []byte) error {
 	if r.offset+int64(len(data)) > ringBytes {
 		r.offset = 0

@@ -22,7 +22,7 @@ import (
 // Config describes one node.
 type Config struct {
 	Library string   // see Open
-	Index   int      // of this node in Peers
+	Index   int      // this node's index in Peers
 	Peers   []string // host:port
 	Dir     string
 }
@@ -116,13 +116,14 @@ func (n *Node) Leads(_ struct{}, leads *bool) error {
 	return nil
 }
 
-// Workload is a load in the node's process.
+// Workload describes the callers that run inside the node's process.
 type Workload struct {
 	Operation string // "write", "ordered" for an OrderedLog, or "keyed" for a KeyedLog
-	InFlight  int    // the number of commands
+	InFlight  int    // the number of commands in flight at a time
 }
 
-// Prepare replaces the node's callers.
+// Prepare stops the node's previous callers, and creates the callers for w. They run when Turn is
+// called.
 func (n *Node) Prepare(w Workload, _ *struct{}) error {
 	n.stopCallers()
 	ctx, stop := context.WithCancel(context.Background())
@@ -156,7 +157,8 @@ func (n *Node) newCalls(ctx context.Context, w Workload) (calls []load.Call, err
 	return calls, nil
 }
 
-// Turn is the [load.Turn] of the prepared callers.
+// Turn runs the prepared callers for one benchmark turn of about d (see [load.Turn]). The sample's
+// rate counts commands, not calls.
 func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
 	*sample, err = n.turn(d)
 	sample.PerSecond *= float64(n.commandsPerCall)

@@ -6,8 +6,9 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// SlidingWindow returns the ordered producer of a library whose proposals are asynchronous. It
-// keeps size commands in flight, and each call proposes as many.
+// SlidingWindow implements [OrderedLog.Producer] for a library whose proposals are asynchronous.
+// The returned call proposes size commands. Before each one it waits for the oldest proposal in the
+// window, so that up to size commands stay in flight.
 func SlidingWindow[Future comparable](
 	size int, propose func(command []byte) (Future, error), wait func(Future) error,
 ) load.Call {

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// Drain describes how one worker finishes a backlog.
+// Drain describes a run in which one worker, with Slots worker slots, finishes a backlog of jobs.
 type Drain struct {
 	Jobs, Slots int
-	JobTime     time.Duration // for which each job sleeps
+	JobTime     time.Duration // how long each job sleeps
 }
 
 // Handler runs and counts the jobs of a Drain.
 type Handler struct {
-	// Finished is closed when the last job has run. Its result is not yet confirmed.
+	// Finished is closed when the last job has run. At that point the server has not yet confirmed
+	// that job's result.
 	Finished chan struct{}
 
 	drain   Drain
@@ -32,8 +33,8 @@ func (h *Handler) Handle() {
 	}
 }
 
-// Check returns an error unless the whole backlog has run once. It takes the number of unfinished
-// jobs that the server reports after the drain.
+// Check returns an error unless as many jobs have run as the backlog had, and unfinished is 0.
+// unfinished is the number of jobs that the server still reports after the drain.
 func (h *Handler) Check(unfinished int) error {
 	if handled := int(h.handled.Load()); handled != h.drain.Jobs || unfinished != 0 {
 		return fmt.Errorf("%d of %d jobs have run, and the server has %d unfinished jobs",

@@ -17,8 +17,8 @@ type Job struct {
 	Lines []OrderLine `json:",omitempty"`
 }
 
-// Order has the fields in which large jobs differ, besides Job.Value. PostgreSQL compresses and
-// indexes equal jobs at a much lower cost.
+// Order has the fields, besides Job.Value, that differ from one large job to the next. The jobs
+// must differ because PostgreSQL compresses and indexes equal jobs at a much lower cost.
 type Order struct {
 	ID, Payment, Customer, Email, Street, Postcode, Phone string
 	Number, Cents, PlacedAt, Warehouse                    int64
@@ -31,19 +31,20 @@ type OrderLine struct {
 	Tags            []string
 }
 
-// JobKind is the size and the uniqueness of the jobs in a backlog.
+// JobKind selects the size, the uniqueness and the job groups of the jobs in a backlog.
 type JobKind string
 
 // The kinds of jobs.
 const (
 	PlainJobs  JobKind = ""            // equal jobs, with a Value of ValueBytes
-	LargeJobs  JobKind = "2KB"         // 2 KB of nested JSON, with a dozen values of their own
+	LargeJobs  JobKind = "2KB"         // 2 KB of nested JSON; a dozen values differ between jobs
 	UniqueJobs JobKind = "unique"      // like PlainJobs, but each has a random Name
-	FewGroups  JobKind = "10-groups"   // like PlainJobs, but Name is one of 10 groups
-	ManyGroups JobKind = "1000-groups" // the same with 1,000 groups
+	FewGroups  JobKind = "10-groups"   // like PlainJobs, but Name is one of 10 job groups
+	ManyGroups JobKind = "1000-groups" // the same with 1,000 job groups
 )
 
-// Groups returns the number of groups over which a backlog is spread evenly, or 0 for none.
+// Groups returns the number of job groups over which a backlog is spread evenly, or 0 if its jobs
+// have no groups.
 func (k JobKind) Groups() int { return map[JobKind]int{FewGroups: 10, ManyGroups: 1000}[k] }
 
 const (
@@ -51,7 +52,8 @@ const (
 	orderLines = 14
 )
 
-// Name returns the unique name of a job of the kind UniqueJobs, or the name of its group.
+// Name returns the job's unique name for the kind UniqueJobs, and the name of its job group for
+// FewGroups and ManyGroups.
 func (j Job) Name() string { return j.Value[:nameBytes] }
 
 // Backlog describes the jobs of one bulk enqueue.
@@ -87,7 +89,8 @@ func (b Backlog) NewJobs() []Job {
 	return jobs
 }
 
-// largeBacklogs seeds the backlogs of large jobs, so that they differ, and are equal in each run.
+// largeBacklogs counts the backlogs of large jobs. The count seeds their random values, so that the
+// backlogs differ from each other, but every run generates the same sequence.
 var largeBacklogs atomic.Uint64
 
 func newOrder(r *rand.Rand) *Order {

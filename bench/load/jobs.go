@@ -8,17 +8,18 @@ import (
 	"sync"
 )
 
-// Jobs returns a closed loop: each producer pushes its next job when a worker has got the last.
-// So no backlog grows, and every job that counts is also reserved and acknowledged.
+// Jobs returns a closed-loop load: each producer pushes its next job when a worker has received its
+// previous job. So no backlog grows, and every job that is counted is also reserved and
+// acknowledged.
 //
-// push returns when a job is durable. work passes each job to handle, until ctx ends; it runs in a
-// goroutine of workers.
+// push must return when the job is durable. work must pass each job to handle until ctx ends. Jobs
+// runs work in a goroutine that it adds to workers.
 func Jobs(
 	ctx context.Context, producers int,
 	push func(ctx context.Context, producer int, job []byte) error,
 	work func(ctx context.Context, handle func(job []byte)) error, workers *sync.WaitGroup,
 ) (Turn, error) {
-	const warmUpJobs = 2 // of each producer
+	const warmUpJobs = 2 // per producer
 	ctx, stop := context.WithCancelCause(ctx)
 	calls := make([]Call, producers)
 	handled := make([]chan struct{}, producers)

@@ -15,8 +15,8 @@ type Transactions struct {
 	Leader    string // the address of drystone's leader, or "" for River
 }
 
-// JobStream is like Jobs, but its producers do not wait for the workers. A turn ends when the
-// workers have received all its jobs, and its sample covers only that turn.
+// JobStream is like Jobs, but its producers do not wait for the workers. A benchmark turn ends when
+// the workers have received all jobs that were pushed in it, and its sample covers only that turn.
 func JobStream(
 	ctx context.Context, producers int,
 	push func(ctx context.Context, producer int, job []byte) error,

@@ -7,12 +7,14 @@ import (
 	"time"
 )
 
-// Turn runs a load for about d, and waits for its calls in flight. The first turn is the warm-up.
-// Each later turn returns the sum of all turns since the warm-up, without the nodes' usage.
+// Turn runs a load for one benchmark turn of about d, and waits for its calls in flight. The first
+// turn is the warm-up. Each later turn returns a sample that covers all turns since the warm-up,
+// and that does not include the nodes' Usage.
 type Turn func(d time.Duration) (Sample, error)
 
-// InTurns returns a load of the calls, which makes at least one in a turn. The callers keep
-// their goroutines until ctx ends, so that a turn does not pay for new stacks.
+// InTurns returns a Turn that runs the calls concurrently, each in a closed loop. Even the shortest
+// turn makes at least one call. The callers keep their goroutines until ctx ends, so that a turn
+// does not pay for new stacks.
 func InTurns(ctx context.Context, calls []Call) Turn {
 	deadlines := make(chan time.Time)
 	finished := make(chan error, len(calls))

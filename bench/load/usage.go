@@ -12,14 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Usage is what the processes of a cluster have used. Only Linux reports it; elsewhere it is zero.
+// Usage holds the CPU time, context switches and input of a cluster's processes. Only Linux reports
+// them; elsewhere they are zero.
 type Usage struct {
 	cpu, leaderCPU time.Duration
 	switches       int64
-	followerBytes  int64 // that the last follower has read
+	followerBytes  int64 // the bytes that the last follower in the list has read
 }
 
-// ReadUsage returns the usage of processes so far. The leader is the first.
+// ReadUsage returns the usage so far of the processes whose IDs are in nodes. The leader must be
+// the first.
 func ReadUsage(nodes []int) (u Usage) {
 	for i, pid := range nodes {
 		u.cpu += cpuTime(pid)
@@ -45,7 +47,7 @@ func (u *Usage) AddDifference(after, before Usage) {
 	u.followerBytes += after.followerBytes - before.followerBytes
 }
 
-// SetUsage fills in the figures of the nodes, which have used u for count operations.
+// SetUsage sets the sample's usage per operation, from the total usage u of count operations.
 func (s *Sample) SetUsage(u Usage, count float64) {
 	s.CPU = float64(u.cpu.Microseconds()) / count
 	s.LeaderCPU = float64(u.leaderCPU.Microseconds()) / count
@@ -86,9 +88,10 @@ func CPUTime(pids ...int) (sum time.Duration) {
 	return sum
 }
 
-// cpuTime reads a process's CPU clock, which counts nanoseconds where /proc counts 10 ms.
+// cpuTime reads a process's CPU clock. That clock counts nanoseconds, whereas /proc has a
+// resolution of 10 ms.
 func cpuTime(pid int) time.Duration {
-	const scheduledTime = 2 // with it, the ID is the one that clock_getcpuclockid(3) returns
+	const scheduledTime = 2 // this clock type gives the ID that clock_getcpuclockid(3) returns
 	var t unix.Timespec
 	if unix.ClockGettime(int32(^pid<<3|scheduledTime), &t) != nil {
 		return 0

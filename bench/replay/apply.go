@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	ballastBytes   = 32 << 20 // as on a node
+	ballastBytes   = 32 << 20 // the same heap ballast as a node allocates
 	entriesPerTurn = 20
 )
 
@@ -23,8 +23,8 @@ const (
 type result struct {
 	Micros, Allocations, Bytes, Steps, Entries float64
 
-	Version uint64 // of the cluster
-	Digest  string // of each entry's state hash and steps, and of the final snapshot
+	Version uint64 // the cluster version
+	Digest  string // a hash of each entry's state hash and steps, and of the final snapshot
 }
 
 // applier applies entries as a follower does.
@@ -40,7 +40,8 @@ type observer struct{}
 func (observer) Changed([]keyspace.Change) {}
 func (observer) Restored(uint64)           {}
 
-// replay applies a log to a new store. It calls beginTurn before every few measured entries.
+// replay applies a log to a new store, and returns the cost per job. It calls beginTurn before each
+// chunk of entriesPerTurn measured entries.
 func replay(l *recording.Log, beginTurn func()) (result, error) {
 	defer runtime.KeepAlive(make([]byte, ballastBytes))
 	s := store.New()

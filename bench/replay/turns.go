@@ -11,11 +11,12 @@ import (
 	"github.com/drystone-store/drystone/bench/replay/recording"
 )
 
-// childMode, followed by a log, makes this program call runChild.
+// childMode, as the first argument, makes this program call runChild. The path of a log follows.
 const childMode = "child"
 
-// runChild replays a log. Before each turn it prints null and waits for a byte. At the end it
-// prints the result.
+// runChild replays a log for replayInTurns, which runs in the parent process. Before each benchmark
+// turn it prints the JSON value null, and waits for a byte on standard input. At the end it prints
+// the result as JSON.
 func runChild(path string) error {
 	l, err := recording.Read(path)
 	if err != nil {
@@ -55,7 +56,7 @@ func replayInTurns(programs []string, path string) ([]result, error) {
 		}
 		defer func() {
 			cancel()
-			_ = child.Wait() // a failure has ended its output early
+			_ = child.Wait() // a child's failure is detected by the early end of its output
 		}()
 	}
 	results := make([]result, len(programs))

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// Clear deletes all jobs, so that River is not slowed down by the rows of earlier turns.
+// Clear deletes all jobs, so that River is not slowed down by the table rows of earlier benchmark
+// turns.
 func (n *Node) Clear(struct{}, *struct{}) error {
 	return n.producers.GetExecutor().Exec(context.Background(), "TRUNCATE river_job")
 }
@@ -60,7 +61,7 @@ func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	// The stop commits the last results at once. They would otherwise wait up to 250 ms for a timer.
+	// Stop commits the last results immediately. They would otherwise wait up to 250 ms for a timer.
 	stopped := make(chan error, 1)
 	go func() { stopped <- client.Stop(ctx) }()
 	for range d.Jobs {

@@ -1,6 +1,6 @@
 // Command river runs the producers and workers of River for the benchmark, which controls it by
-// RPC. It also runs those of drystone's outbox. It is a module of its own, so that the other
-// programs build without River and pgx.
+// RPC. It also runs the producers and workers of drystone's outbox. It is a module of its own, so
+// that the other programs build without River and pgx.
 package main
 
 import (
@@ -23,10 +23,10 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// River's own benchmark shortens the two intervals too. With the default cooldown of 100 ms, a
-// producer in a closed loop would get ten jobs a second.
+// The two fetch intervals are shorter than River's defaults, as they are in River's own benchmark.
+// With the default cooldown of 100 ms, a producer in a closed loop would finish ten jobs a second.
 const (
-	fetchCooldown     = time.Millisecond // the least that River allows
+	fetchCooldown     = time.Millisecond // the minimum that River allows
 	fetchPollInterval = 20 * time.Millisecond
 	slots             = 256
 	poolConnections   = 16
@@ -88,7 +88,7 @@ func (n *Node) Migrate(struct{}, *struct{}) error {
 	return err
 }
 
-// Prepare starts so many producers, and the workers, on a new queue.
+// Prepare starts the given number of producers, and the workers, on a new queue.
 func (n *Node) Prepare(producers int, _ *struct{}) error {
 	queue := n.nextQueue()
 	// The cooldown also limits how often an inserting client notifies the workers.
@@ -118,7 +118,7 @@ func (n *Node) renewContext() (ctx context.Context) {
 	return ctx
 }
 
-// newWorkerConfig configures a client that passes the jobs of a queue to handle.
+// newWorkerConfig returns the configuration of a client that passes the jobs of a queue to handle.
 func newWorkerConfig(queue string, slots int, handle func(job)) *river.Config {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
@@ -146,7 +146,7 @@ func (n *Node) work(ctx context.Context, queue string, handle func([]byte)) erro
 	return errors.New("the workers have stopped")
 }
 
-// Turn is the [load.Turn] of the prepared producers.
+// Turn runs the prepared producers for one benchmark turn of about d (see [load.Turn]).
 func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
 	*sample, err = n.turn(d)
 	return err

@@ -25,7 +25,8 @@ type transactionalQueue struct {
 	work    func(ctx context.Context, handle func(job []byte)) error
 }
 
-// PrepareTransactions starts producers that commit an order with each job, and their workers.
+// PrepareTransactions starts producers and their workers. A producer inserts a row into the table
+// orders, and enqueues a job, in one transaction.
 func (n *Node) PrepareTransactions(t load.Transactions, _ *struct{}) error {
 	ctx := n.renewContext()
 	if _, err := n.producerPool.Exec(ctx, createOrders); err != nil {
@@ -67,7 +68,8 @@ func (n *Node) openQueue(ctx context.Context, leader string) (transactionalQueue
 	}, err
 }
 
-// openOutbox returns a queue of drystone, whose work also runs one relay with its defaults.
+// openOutbox returns a queue of drystone that is filled through the outbox. Its work function also
+// runs one outbox relay, with the default settings.
 func (n *Node) openOutbox(ctx context.Context, leader string) (transactionalQueue, error) {
 	if _, err := n.producerPool.Exec(ctx, outbox.Schema); err != nil {
 		return transactionalQueue{}, err

@@ -1,6 +1,6 @@
 // Package worker runs the worker of drystone's Go client in a process of its own, which the
-// benchmark controls by RPC. It uses only the client's API of 0.5, so that it can be built with the
-// client of an older commit.
+// benchmark controls by RPC. It uses only the API that the client had in release 0.5, so that it
+// can be built with the client of an older commit.
 package worker
 
 import (
@@ -19,7 +19,8 @@ import (
 // the name of a queue follow.
 const Mode = "worker"
 
-// RunIfWorker does not return if the arguments are those of a worker program.
+// RunIfWorker runs the worker program, and does not return, if args has the form that Mode
+// describes. Otherwise it does nothing.
 func RunIfWorker(args []string) {
 	if len(args) != 4 || args[0] != Mode {
 		return
@@ -38,13 +39,14 @@ type Queue struct {
 	Name   string
 }
 
-// Push returns when a producer's job is durable.
+// Push pushes a job, and returns when it is durable.
 func (q Queue) Push(ctx context.Context, _ int, job []byte) error {
 	_, err := q.Client.Push(ctx, q.Name, [][]byte{job}, client.PushOptions{})
 	return err
 }
 
-// Worker returns a function that passes each job to handle, until its context ends.
+// Worker returns a function that runs a worker with the given number of worker slots. The worker
+// passes each job to handle, until ctx ends.
 func (q Queue) Worker(slots int) func(ctx context.Context, handle func(job []byte)) error {
 	return func(ctx context.Context, handle func([]byte)) error {
 		return q.Client.Work(ctx, []string{q.Name}, func(_ context.Context, job *client.Job) error {
@@ -64,14 +66,15 @@ type Node struct {
 // Ping succeeds once the program has started.
 func (*Node) Ping(struct{}, *struct{}) error { return nil }
 
-// Prepare starts so many producers, and a worker with as many slots. They end with the process.
+// Prepare starts the given number of producers, and a worker with the same number of worker slots.
+// They end with the process.
 func (n *Node) Prepare(producers int, _ *struct{}) (err error) {
 	n.turn, err = load.Jobs(context.Background(), producers, n.queue.Push, n.queue.Worker(producers),
 		new(sync.WaitGroup))
 	return err
 }
 
-// Turn is the [load.Turn] of the prepared producers.
+// Turn runs the prepared producers for one benchmark turn of about d (see [load.Turn]).
 func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
 	*sample, err = n.turn(d)
 	return err
@@ -81,7 +84,7 @@ func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
 func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
 	ctx := context.Background()
 	handler := load.NewHandler(d)
-	// This decodes a job as Jobs.Work does, which the clients before 0.9 lack.
+	// Decode each job as Jobs.Work does. Clients before release 0.9 do not have Jobs.Work.
 	do := func(_ context.Context, job *client.Job) error {
 		defer handler.Handle()
 		return json.Unmarshal(job.Value, new(load.Job))

@@ -10,5 +10,6 @@
 // after a fixed delay. As on a network disk, several syncs can wait at the same time. The relay is
 // a separate process, so that the load generator's scheduler and garbage collector cannot stall it.
 //
-// Clients are beside their node: [Dial] opens a connection on the loopback device of its zone.
+// A client counts as being in its node's zone: [Dial] opens a connection on the loopback device of
+// that zone.
 package zones

@@ -15,7 +15,7 @@ const (
 	mtu        = 9000 // as within a cloud's region
 )
 
-// createCounter creates the file in memory in which the relay counts the syncs.
+// createCounter creates the in-memory file in which the relay counts the syncs.
 func (r *Region) createCounter() error {
 	fd, err := unix.MemfdCreate("syncs", unix.MFD_CLOEXEC)
 	if err != nil {
@@ -86,7 +86,8 @@ func interceptSyncs() (*os.File, error) {
 		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF},
 	}
 	program := unix.SockFprog{Len: uint16(len(rules)), Filter: &rules[0]}
-	// Without the second flag, each signal of Go's runtime would restart the delay.
+	// Without WAIT_KILLABLE_RECV, each signal of Go's runtime would interrupt a waiting sync, and so
+	// restart its delay.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
 		uintptr(unsafe.Pointer(&program)))

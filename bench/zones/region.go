@@ -20,7 +20,7 @@ type Delays struct {
 	Sync time.Duration `json:"sync_ns"`
 }
 
-// Zone is the place of one node.
+// Zone is one simulated availability zone, in which one node runs.
 type Zone struct {
 	IP      net.IP          // the address at which the other zones reach this zone
 	Starter process.Starter // runs functions and starts processes inside the zone
@@ -30,7 +30,8 @@ type Zone struct {
 type Region struct {
 	Zones []Zone
 
-	// files are passed to the relay: its count of syncs, and each zone's device and seccomp listener.
+	// files are passed to the relay: first the counter of syncs, and then each zone's TUN device and
+	// seccomp listener.
 	files []*os.File
 	relay *process.Process
 }
@@ -92,7 +93,7 @@ func (r *Region) Syncs() uint64 {
 // Close removes the zones, which kills their processes.
 func (r *Region) Close() {
 	if r.relay != nil {
-		_ = r.relay.Kill() // otherwise it ends with the thread that started it
+		_ = r.relay.Kill() // if this fails, it ends with the thread that started it
 	}
 	exposed.Lock()
 	defer exposed.Unlock()
@@ -111,8 +112,8 @@ var exposed = struct {
 	zones map[string]Zone
 }{zones: map[string]Zone{}}
 
-// Expose makes Dial connect to a loopback address inside the zone. No other zone or server of this
-// program may use the address's port.
+// Expose registers a loopback address, so that Dial connects to it from inside this zone. No other
+// zone or server of this program may use the address's port.
 func (z Zone) Expose(address string) {
 	exposed.Lock()
 	defer exposed.Unlock()

@@ -14,7 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// counterFD is the descriptor of the first of Region.files in the relay.
+// counterFD is the relay's file descriptor for the counter of syncs, which is the first of
+// Region.files.
 const counterFD = 3
 
 // relay delays the packets and syncs of a region.
@@ -32,7 +33,8 @@ type event struct {
 	run func()
 }
 
-// RunIfRelay does not return if this process was started as the relay of a region.
+// RunIfRelay runs the relay, and does not return, if this process was started as the relay of a
+// region. Otherwise it does nothing.
 func RunIfRelay() {
 	if len(os.Args) != 3 || os.Args[1] != relayMode {
 		return
@@ -49,8 +51,8 @@ func RunIfRelay() {
 	log.Fatal("the relay between the zones has failed: ", r.run())
 }
 
-// raisePriority gives all threads real-time priority, because a real network does not wait for the
-// nodes' cores. If the kernel refuses, the delays are only less exact.
+// raisePriority gives all threads of the relay real-time priority, because a real network does not
+// compete with the nodes for CPU time. If the kernel refuses, the delays are only less exact.
 func raisePriority() {
 	threads, _ := os.ReadDir("/proc/self/task")
 	for _, thread := range threads {
@@ -110,7 +112,7 @@ func (r *relay) schedule(delay time.Duration, run func()) {
 
 // delayPacket reads a packet, and schedules its delivery if it is for the IPv4 address of a zone.
 func (r *relay) delayPacket(device int32) {
-	const headerBytes = 20 // the header ends with the destination
+	const headerBytes = 20 // an IPv4 header, which ends with the destination address
 	n, err := unix.Read(int(device), r.buffer[:])
 	zone := int(r.buffer[headerBytes-1]) - 1
 	if err != nil || n < headerBytes || r.buffer[0]>>4 != 4 || zone < 0 || 2*zone >= len(r.sources) {

@@ -1,5 +1,5 @@
-// Package recording is the file format of a recorded log. A file has the scripts of the library
-// that was recorded, so it must not be committed.
+// Package recording is the file format of a recorded Raft log. A file contains the Lua scripts of
+// the job library whose load was recorded, so it must not be committed to the repository.
 package recording
 
 import (
@@ -11,11 +11,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Log is a state, and the entries that follow it.
+// Log is a snapshot of the state, and the entries that follow it.
 type Log struct {
 	Snapshot         []byte
 	WarmUp, Measured []Entry
-	Jobs             int // that Measured adds and completes
+	Jobs             int // the number of jobs that Measured adds and completes
 }
 
 // Entry is an entry of the Raft log.
