@@ -9,11 +9,12 @@ import (
 	"strings"
 )
 
-// clientPackage is a package for another language, which that language's own tool builds. Its
-// version is the one in its sources, so that it equals an installation from git.
+// clientPackage is a client library for another language, which that language's own tool builds.
+// The package keeps the version that is written in its sources, so that it matches an installation
+// from git.
 type clientPackage struct {
 	name     string
-	needs    string   // the tools, for a user who lacks them
+	needs    string   // the required tools, named in the message if they are missing
 	programs []string // the first of these that succeeds with probeArgs builds the package
 	dir      string   // the directory of the sources in the tree
 	sources  []string // patterns, relative to dir
@@ -85,8 +86,8 @@ func (p clientPackage) findProgram() string {
 	return ""
 }
 
-// buildClient builds a package in dir, and returns the path of its file. The tools write beside the
-// sources, so they get a copy.
+// buildClient builds a package in dir, and returns the path of its file. The build tools write
+// beside the sources, so it first copies the sources to dir.
 func (r *release) buildClient(dir string, p clientPackage, program string) (string, error) {
 	if err := stageFiles(dir, r.root, "LICENSE"); err != nil {
 		return "", err
@@ -94,7 +95,7 @@ func (r *release) buildClient(dir string, p clientPackage, program string) (stri
 	if err := stageFiles(dir, filepath.Join(r.root, p.dir), p.sources...); err != nil {
 		return "", err
 	}
-	// A wheel records the modes of the files that setuptools creates.
+	// Set the umask, because a wheel records the modes of the files that setuptools creates.
 	c := exec.Command("sh", "-c", `umask 022 && exec "$@"`, "sh", program)
 	c.Args = append(c.Args, p.buildArgs...)
 	c.Dir = dir

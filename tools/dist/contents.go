@@ -54,7 +54,8 @@ func (r *release) collectContents(dir string, archs []string) (*contents, error)
 }
 
 // goCommand returns a go command for a platform. It overrides the user's settings that would change
-// the binary; an empty value would not override those from `go env -w`.
+// the binary. It names the values explicitly, because an empty variable would not override a
+// setting from `go env -w`.
 func (r *release) goCommand(goos, arch string, args ...string) *exec.Cmd {
 	c := exec.Command("go", args...)
 	c.Dir = r.root
@@ -123,7 +124,7 @@ var (
 )
 
 // collectNotices returns the licence files of Go and of each module that is linked for any of the
-// architectures. A module without one is an error.
+// architectures. It returns an error if a module has no licence file.
 func (r *release) collectNotices() ([]byte, error) {
 	const format = `{{if .Standard}}Go{{"\t"}}{{.Root}}{{else if not .Module.Main}}` +
 		`{{.Module.Path}} {{.Module.Version}}{{"\t"}}{{.Module.Dir}}{{end}}`

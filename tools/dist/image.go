@@ -22,7 +22,7 @@ import (
 
 const (
 	imageName = "localhost/drystone"
-	imageUser = 65532 // also the group; deploy/kubernetes.yaml uses the same
+	imageUser = 65532 // also the group ID; deploy/kubernetes.yaml uses the same ID
 )
 
 var imageEnv = []string{
@@ -87,8 +87,8 @@ func (r *release) buildLocalImage(path, arch string) error {
 	return os.WriteFile(path, archive, 0o644)
 }
 
-// packImage returns an OCI image layout as a tar archive, with one index of an image for each
-// architecture. The layout is staged in dir.
+// packImage returns an OCI image layout as a tar archive. The layout has one index, which lists an
+// image for each architecture. It is staged in dir.
 func (r *release) packImage(dir string, c *contents, archs []string) ([]byte, error) {
 	name := imageName + ":" + r.imageTag()
 	var index v1.ImageIndex = empty.Index

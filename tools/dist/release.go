@@ -17,13 +17,13 @@ type release struct {
 	root    string
 	version string    // a semantic version, without the v
 	commit  string    // "" for a tree without git
-	time    time.Time // of the commit; every file in the output has it
+	time    time.Time // the commit's time, which every file in the output gets
 }
 
 var semanticVersion = regexp.MustCompile(
 	`^\d+\.\d+\.\d+(-[0-9A-Za-z][0-9A-Za-z.]*)?(\+[0-9A-Za-z][0-9A-Za-z.]*)?$`)
 
-// timeWithoutGit is arbitrary, but constant.
+// timeWithoutGit is the release's time for a tree without git. It is arbitrary, but constant.
 var timeWithoutGit = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // identifyRelease returns the release of the tree at root. version overrides the version from git,
@@ -38,7 +38,7 @@ func identifyRelease(root, version string) (*release, error) {
 		return nil, fmt.Errorf("%s is not the root of drystone's tree: %w", root, err)
 	}
 	r := &release{root: root, version: latestRelease(notes), time: timeWithoutGit}
-	// git itself would also accept the repository of a parent directory.
+	// Check for .git here, because git itself would also accept the repository of a parent directory.
 	if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
 		if err := r.readGit(); err != nil {
 			return nil, fmt.Errorf("cannot read the version from git: %w", err)
@@ -74,10 +74,10 @@ func unixTime(seconds string) (time.Time, error) {
 	return time.Unix(int64(n), 0).UTC(), err
 }
 
-// readGit sets the commit, its time, and the version. A commit with the tag v1.2.3 is 1.2.3, and a
-// later one is 1.2.3+git.TIME.HASH. That sorts between the releases and, unlike a count of commits,
-// is the same in a shallow clone. Without a tag, the suffix is added to r.version. Uncommitted
-// changes of tracked files add "dirty".
+// readGit sets the commit, its time, and the version. A commit with the tag v1.2.3 has the version
+// 1.2.3, and a later commit has 1.2.3+git.TIME.HASH. That form sorts between the releases and,
+// unlike a count of commits, is the same in a shallow clone. Without a tag, the suffix is added to
+// r.version. Uncommitted changes of tracked files add "dirty".
 func (r *release) readGit() error {
 	git := func(args ...string) (string, error) {
 		c := exec.Command("git", args...)
@@ -100,7 +100,7 @@ func (r *release) readGit() error {
 	}
 
 	suffix := []string{"git", r.time.Format("20060102150405"), commit[:12]}
-	// It fails if there is no such tag, and otherwise prints TAG-DISTANCE-gHASH.
+	// git describe fails if no tag matches, and otherwise prints TAG-DISTANCE-gHASH.
 	described, _ := git("describe", "--tags", "--long", "--match=v[0-9]*.[0-9]*.[0-9]*")
 	if m := regexp.MustCompile(`^v(.+)-(\d+)-g\w+$`).FindStringSubmatch(described); m != nil {
 		r.version = m[1]
@@ -117,8 +117,10 @@ func (r *release) readGit() error {
 	return nil
 }
 
-// debianVersion returns the version with a tilde, which makes dpkg sort a prerelease first.
+// debianVersion returns the version with a tilde in place of the hyphen, so that dpkg sorts a
+// prerelease before its release.
 func (r *release) debianVersion() string { return strings.Replace(r.version, "-", "~", 1) }
 
-// imageTag returns the version without the plus sign, which a tag cannot contain.
+// imageTag returns the version with an underscore in place of the plus sign, which a tag cannot
+// contain.
 func (r *release) imageTag() string { return strings.Replace(r.version, "+", "_", 1) }

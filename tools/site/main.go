@@ -1,4 +1,5 @@
-// Site writes the page's lessons and recordings as a static web site, which needs no node.
+// Site writes the lessons and recordings of a node's web page as a static web site, which needs no
+// node.
 package main
 
 import (
@@ -11,7 +12,8 @@ import (
 	"strings"
 )
 
-// fileNotice is no module, because browsers load none from file: URLs.
+// fileNotice shows a notice if the site is opened from a file: URL. It is a classic script, because
+// browsers do not load JavaScript modules from such URLs.
 const fileNotice = `<script>
   if (location.protocol === "file:") document.body.innerHTML = "<main class=welcome>" +
     "<h1>This folder needs a web server</h1><p>Browsers do not run its scripts from a file. " +
@@ -81,7 +83,8 @@ func collect(root string) (map[string][]byte, error) {
 	return files, err
 }
 
-// write replaces the files of an earlier run, and keeps any others beside them.
+// write writes the site's files into out. It replaces the files of an earlier run, including the
+// whole folder page, and keeps any other files.
 func write(out string, files map[string][]byte) error {
 	if err := os.RemoveAll(filepath.Join(out, "page")); err != nil {
 		return err
