@@ -151,7 +151,7 @@ func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	if err != nil {
 		return fmt.Sprintf("node %d sent an invalid response: %v", r.Hello.Node, err)
 	}
-	// The order of this map does not matter, because each iteration sets another peer's route.
+	// Any order will do: each iteration sets the route of another peer.
 	for node, address := range g.Addresses {
 		if address != "" && node != id.Node {
 			m.search.SetRoute(m.contact(node).node, address)
