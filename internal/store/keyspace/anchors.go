@@ -12,15 +12,18 @@ import (
 // version 5 on, a page ends only before an anchor: a name whose cursor is a multiple of anchorGap.
 // Only the anchors are indexed. In a small store any name will do, because a search is cheap.
 //
-// A Scan can be a step of a write, so changing one of these constants needs a cluster version.
+// A Scan can be a step of a write, which every replica must execute alike. So changing one of these
+// constants needs a cluster version.
 const (
-	anchorGap    = 16
-	maxSmallScan = 1024             // names in a store whose pages end anywhere
-	maxSearched  = 4 * maxSmallScan // names among which a cursor of such a page is searched
+	anchorGap = 16
+	// maxSmallScan is the number of names up to which a page may begin at any name.
+	maxSmallScan = 1024
+	// maxSearched limits how many names NameOfCursor examines for a cursor that is not an anchor.
+	maxSearched = 4 * maxSmallScan
 )
 
-// CursorOf returns the number that stands for a name in Redis's SCAN. It is not 0, and is exact as
-// a floating-point number.
+// CursorOf returns the number that stands for a name in Redis's SCAN. It is never 0, and has at
+// most 53 bits, so a float64 holds it exactly.
 func CursorOf(name string) uint64 {
 	const cursorSeed, cursorBits = 0x637572, 53 // "cur"
 	return max(1, statemachine.HashString(cursorSeed, name)>>(64-cursorBits))
@@ -28,8 +31,9 @@ func CursorOf(name string) uint64 {
 
 func isAnchor(cursor uint64) bool { return cursor%anchorGap == 0 }
 
-// anchors indexes the anchors among the names of one type. Each key is a cursor followed by its
-// name. The index can be rebuilt from the names, so it is neither hashed nor written to snapshots.
+// anchors indexes the anchors of one type: the names at which a page of SCAN may begin. Each key is
+// a cursor followed by its name. The index can be rebuilt from the names, so it is neither hashed
+// nor written to snapshots.
 type anchors struct{ undoRows }
 
 func cursorKey(cursor uint64) string { return string(binary.BigEndian.AppendUint64(nil, cursor)) }

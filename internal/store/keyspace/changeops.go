@@ -12,8 +12,10 @@ import (
 
 const (
 	deletionBuckets = 1 << 16
-	allNames        = deletionBuckets // the bucket of a Flush that has deleted too many names to list
-	deletionSeed    = 0x64656c        // "del"
+	// allNames is an extra bucket that applies to every name. A Flush sets it if it deletes too many
+	// names to record each.
+	allNames     = deletionBuckets
+	deletionSeed = 0x64656c // "del"
 )
 
 func bucketOf(name string) uint64 {
@@ -27,7 +29,7 @@ func (e *Editor) track(changedAt *uint64) {
 	}
 }
 
-// bury records that the command has deleted a name, or has made it permanent.
+// bury records for WATCH that the command has deleted a name, or has stored a Decision under it.
 func (e *Editor) bury(name string) {
 	if e.Rules.TracksChanges {
 		e.setDeletion(bucketOf(name), e.Op)

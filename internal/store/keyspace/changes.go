@@ -42,18 +42,20 @@ const (
 
 // Observer receives the changes of keys, in the goroutine that applies the log. It must not block.
 type Observer interface {
-	// Changed receives all changes of one or more ops, in order. The slice is valid for the call.
+	// Changed receives all changes of one or more ops, in order. The slice is valid only during the
+	// call.
 	Changed([]Change)
-	// Restored reports changes that are not known one by one: a snapshot has replaced the keyspace,
-	// or a Flush has deleted many keys. lastOp is the op of the last change.
+	// Restored reports that keys have changed, without listing the changes: a snapshot has replaced
+	// the keyspace, or a Flush has deleted many keys. lastOp is the op of the last change.
 	Restored(lastOp uint64)
 }
 
 // Observe sets the observer. Call it before the first command.
 func (e *Editor) Observe(o Observer) { e.observer = o }
 
-// hashOfLastChange returns the share of Keyspace.lastChange in the hash. That field is replicated,
-// so that a node that restores a snapshot can detect whether its watchers have missed a change.
+// hashOfLastChange returns what Keyspace.lastChange adds to the keyspace's hash. That field is
+// replicated, so that a node that restores a snapshot can detect whether its watchers have missed a
+// change.
 func hashOfLastChange(op uint64) uint64 {
 	const seed = 0x68697374 // "hist"
 	if op == 0 {
@@ -62,7 +64,7 @@ func hashOfLastChange(op uint64) uint64 {
 	return statemachine.Mix(seed, op)
 }
 
-// copyToNote returns a copy of value to pass to note, or nil if no observer will receive the
+// copyToNote returns a copy of value for Editor.note, or nil if no observer will receive the
 // change.
 func (e *Editor) copyToNote(value []byte) []byte {
 	switch {
@@ -78,8 +80,8 @@ func (e *Editor) copyToNote(value []byte) []byte {
 	return value
 }
 
-// note records a change of a key for the observer, and a deletion or an expiry also for WATCH. It
-// keeps value without copying it.
+// note records a change of a key for the observer. If the key was deleted or has expired, it also
+// records that for WATCH. It keeps value without copying it.
 func (e *Editor) note(event Event, key string, value []byte) {
 	if event != Put {
 		e.bury(key)
@@ -99,7 +101,8 @@ func (e *Editor) note(event Event, key string, value []byte) {
 	c.Op, c.Part, c.Event, c.Key, c.Value = e.Op, part, event, key, value
 }
 
-// Publish passes the recorded changes to the observer. They must be final.
+// Publish passes the recorded changes to the observer. Call it only when they can no longer be
+// rolled back.
 func (e *Editor) Publish() {
 	if e.gap && e.observer != nil {
 		e.observer.Restored(e.byNumber[0].lastChange)
@@ -121,10 +124,10 @@ func (e *Editor) Replace(d *Databases, restored bool) {
 	e.Publish()
 }
 
-// Succeed prepares the keyspace for a cluster that was restored from it. Reserved items return to
-// their stacks, even if they have reached their maximum of deliveries, because their consumers have
-// not failed. Watches can begin only from here on, because the old cluster may have reported
-// changes that are now undone.
+// Succeed prepares restored data for use by a new cluster. Reserved items return to their stacks,
+// even if they have reached their maximum of deliveries, because their workers have not failed. A
+// watch cannot begin at an earlier op, because the old cluster may have reported changes that the
+// restore has undone.
 func (e *Editor) Succeed() {
 	for e.stacks.leases.Len() > 0 {
 		name := string(e.stacks.leases.First())

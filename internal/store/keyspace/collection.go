@@ -4,7 +4,7 @@ import "iter"
 
 // collection holds all objects of one type. Its methods do not look at deadlines.
 type collection interface {
-	// init prepares the zero collection, whose base is set.
+	// init prepares a new collection. Its base is already set.
 	init()
 	// shared returns the part that all collections have.
 	shared() *base
@@ -18,11 +18,12 @@ type collection interface {
 	// count returns the number of objects, and how many of them are not Object.Empty.
 	count() (all, filled int)
 
-	// The next four methods are not called for a permanent type, and only with a name that exists.
+	// The next four methods are never called for a permanent type. A name passed as name or from must
+	// exist.
 
 	remove(e *Editor, name string, why Event)
-	// rename moves an object, with its deadline, to the name of to, and replaces any object that has
-	// that name.
+	// rename changes an object's name to to.Name, and replaces any object that has that name. The
+	// object keeps its deadline.
 	rename(e *Editor, from string, to Object)
 	setDeadline(e *Editor, name string, expires uint64)
 	// clear removes all objects in constant time. The caller clears the base and the deadlines.
@@ -31,7 +32,8 @@ type collection interface {
 	// fork makes later changes copy-on-write, so that they do not affect a copy of the collection that
 	// was made before the call. That copy may only be read.
 	fork()
-	// freeze is called on a copy from before a fork, and makes it safe to read on another goroutine.
+	// freeze makes a copy of the collection safe to read on another goroutine. The copy must have been
+	// made before the original called fork.
 	freeze()
 	// format returns the lowest format of a snapshot that can hold the collection.
 	format() byte
@@ -51,9 +53,9 @@ type base struct {
 }
 
 type sums struct {
-	bytes    uint64 // see Databases.Bytes; without deadlines
+	bytes    uint64 // the collection's share of Databases.Bytes, not counting its deadlines
 	overhead uint64 // the part of bytes that is not payload; see quota.go
-	hash     uint64 // the sum over all objects
+	hash     uint64 // the sum of the objects' hashes
 }
 
 func (b *base) shared() *base { return b }
@@ -72,10 +74,10 @@ type Object struct {
 	// CopyBytes is how many bytes are copied if the object's name or deadline changes.
 	CopyBytes int
 
-	Value    []byte // of a Key or a Decision
-	Revision uint64 // of a Key: the op that changed it last
-	Index    uint64 // of a Decision: the log index at which it was made
-	List     *List  // of a Stack
+	Value    []byte // set only for a Key or a Decision
+	Revision uint64 // the op that last changed a Key
+	Index    uint64 // the log index at which a Decision was made
+	List     *List  // set only for a Stack
 
 	changedAt uint64     // the op of its last change
 	in        collection // its collection; nil if the object does not exist

@@ -17,9 +17,9 @@ const groupSeed = 0x67726f7570 // "group"
 // UnknownRead is the value of Group.Read if the number of entries up to Group.LastID is unknown.
 const UnknownRead = -1
 
-// Group is a consumer group of a stream. IDs are members of the stream, and times are log times,
-// which are negative before the cluster began. Like its Dict, it is a handle for one operation:
-// after a change call Save, and then Dict.Save or Dict.SaveQuietly.
+// Group is a consumer group of a stream. An entry's ID is its member in the stream's Dict. Times
+// are log times, and a time before the cluster began is negative. Like its Dict, a Group is a
+// handle for one operation: after a change call Save, and then Dict.Save or Dict.SaveQuietly.
 type Group struct {
 	Name string
 	groupState

@@ -1,8 +1,9 @@
 package keyspace
 
 // deletions maps row numbers up to maxDeletionRow to values, such as the op of a bucket's last
-// deletion (changeops.go). It is a radix tree, which needs no search, because a single job deletes
-// a dozen names. To fork it, copy the struct and raise the generation of the copy that will change.
+// deletion (changeops.go). It is written often: a single job deletes a dozen names. So it is a
+// radix tree, which finds a row without a search. To fork it, copy the struct and raise the
+// generation of the copy that will change.
 type deletions struct {
 	branches   [maxDeletionRow/(radix*radix) + 1]*deletionBranch
 	length     int
@@ -19,7 +20,7 @@ type deletionBranch struct {
 
 type deletionLeaf struct {
 	generation uint64
-	present    uint64 // a bit for each value
+	present    uint64 // bit i is set if values[i] is in use
 	values     [radix]uint64
 }
 

@@ -10,8 +10,8 @@ import (
 // LongestTTL is the maximum TTL, in ms. It keeps sums of times from overflowing.
 const LongestTTL = 1 << 62
 
-// Each entry begins by expiring objects and leases. These constants limit their number, and the
-// cost of that work.
+// Applying a log entry begins with the expiry of objects and leases. These constants limit how many
+// expire in one entry, and the cost of that work.
 const (
 	MaxExpired    = 1024
 	maxExpiryCost = 4 << 20
@@ -24,8 +24,8 @@ func splitDue(due []byte) (at uint64, of Type, name string) {
 	return binary.BigEndian.Uint64(due), Type(due[dueHeadBytes-1]), string(due[dueHeadBytes:])
 }
 
-// schedule adds the deadline at of an object or a lease to k.due if times is 1, and removes it if
-// times is -1. A deadline of 0 means none, and is ignored.
+// schedule adds the deadline of an object or a lease to k.due if times is 1, and removes it if
+// times is -1. It does nothing if at is 0, which means no deadline.
 func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	if at == 0 {
 		return

@@ -23,7 +23,7 @@ type ImportRecord struct {
 	FinishedAt uint64 // the op at which an import last finished, or 0
 }
 
-// age orders the records for eviction.
+// age returns the record's sort key for eviction: finished imports come first, oldest change first.
 func (r *ImportRecord) age() uint64 {
 	if r.Progress == "" {
 		return r.ChangedAt
@@ -37,11 +37,12 @@ type imports struct {
 	byID  btree.Map[string, ImportRecord]
 	byAge btree.Map[uint64, string]
 	floor uint64 // the highest ChangedAt of a dropped record
-	sum   uint64 // of the hashes of the records
+	sum   uint64 // the sum of the records' hashes
 }
 
-// Import returns the record with an ID. If there is none, it returns the zero record and
-// droppedUntil: a record whose last change was at or before that op may have been dropped.
+// Import returns the record with an ID. If there is none, it returns the zero record and the op
+// droppedUntil. A record may have existed and been dropped if its last change was at or before that
+// op.
 func (d *Databases) Import(id string) (r ImportRecord, droppedUntil uint64) {
 	if r, found := btree.Get(&d.imports.byID, id); found {
 		return r, 0
@@ -59,7 +60,7 @@ func (e *Editor) SetImport(id string, r ImportRecord) {
 		_, oldest, _ := btree.Min(&s.byAge)
 		s.floor = max(s.floor, s.remove(oldest).ChangedAt)
 	}
-	// Set tracked, as a node does that restores a snapshot with imports (dictsFormat).
+	// A node that restores a snapshot with imports sets tracked, so set it here too.
 	r.ChangedAt, e.byNumber[0].tracked = e.Op, true
 	s.add(strings.Clone(id), r)
 }

@@ -16,8 +16,8 @@ import (
 type draft struct {
 	database int
 	name     string
-	epoch    uint64 // of the undoLog, when the copy was made
-	change   int    // the index of its Put in journal.changes, or a constant below
+	epoch    uint64 // the undoLog's epoch when the copy was made
+	change   int    // the index of the draft's Put in journal.changes, or a constant below
 }
 
 const (
@@ -31,8 +31,8 @@ type Patch struct {
 	Bytes  []byte
 }
 
-// CanPatch reports whether Editor.Patch can be used on an object, which must be a key with a long
-// value.
+// CanPatch reports whether Editor.Patch can be used on o. That requires a key with a long value,
+// and a cluster version that has drafts.
 func (e *Editor) CanPatch(o *Object) bool {
 	return e.Rules.CopiesOnce && o.Type == Key && o.CopyBytes < len(o.Value)
 }
@@ -46,8 +46,8 @@ func (e *Editor) PatchCopyBytes(o *Object, length int) int {
 	return length - len(o.Value)
 }
 
-// Patch pads a key's value with zeros to a length, and applies patches within that length in order.
-// It may change the bytes of o.Value.
+// Patch pads a key's value with zeros until it has the given length, and then applies the patches
+// in order. They must lie within that length. It may change the bytes of o.Value.
 func (e *Editor) Patch(o *Object, length int, patches ...Patch) {
 	k := e.keys.get(o.Name)
 	v := &k.long
@@ -76,7 +76,7 @@ func (e *Editor) Patch(o *Object, length int, patches ...Patch) {
 func (e *Editor) noteLong(name string, v longValue) {
 	d := v.draft
 	if d != nil && d.change != changeNotNoted {
-		e.events++ // so that JournalBytes covers the undo record
+		e.events++ // count an event anyway, so that JournalBytes covers this write's undo record
 		return
 	}
 	index := len(e.changes)
@@ -97,7 +97,7 @@ func (e *Editor) updateChange(v longValue) {
 	}
 }
 
-// sealed returns a value that is not a draft, with the bytes of v.
+// sealed returns v as an ordinary long value. If v is a draft, it computes the hash.
 func (v longValue) sealed() longValue {
 	if v.draft == nil {
 		return v
@@ -105,7 +105,8 @@ func (v longValue) sealed() longValue {
 	return longValue{bytes: v.bytes}.hashChunks(0)
 }
 
-// sealDrafts ends the drafts of a request. No checkpoint may be open.
+// sealDrafts turns the request's drafts into ordinary, hashed long values. No checkpoint may be
+// open.
 func (e *Editor) sealDrafts() {
 	defer e.Select(e.selected)
 	for _, d := range e.drafts {

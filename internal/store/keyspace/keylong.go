@@ -36,7 +36,8 @@ func (v longValue) append(more []byte) longValue {
 	return v.hashChunks(hashed)
 }
 
-// hashChunks returns v with its chunkHash extended over the whole chunks from offset hashed on.
+// hashChunks returns v with chunkHash brought up to date. hashed is the number of bytes that
+// chunkHash already covers.
 func (v longValue) hashChunks(hashed int) longValue {
 	for ; hashed < v.hashedBytes(); hashed += longChunkBytes {
 		v.chunkHash = statemachine.HashBytes(v.chunkHash, v.bytes[hashed:hashed+longChunkBytes])

@@ -45,7 +45,7 @@ func (e *Editor) cancelFromFront(l *List, group string) bool {
 		key, row, _ := l.parked.first(group)
 		item, _ := splitParked(row)
 		e.editParked(l, key, item, -1)
-		e.noteTurn(l.name, group) // the next job may have a higher concurrency
+		e.noteTurn(l.name, group) // the group's next job may have a higher concurrency, and so may enter
 		return true
 	}
 	id := cmp.Or(l.delayGroups().first(group, false), l.delayGroups().first(group, true))

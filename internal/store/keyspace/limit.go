@@ -4,14 +4,14 @@ import "github.com/drystone-store/drystone/internal/base/codec"
 
 // The bounds of a Limit. Changing them needs a cluster version.
 const (
-	MaxLimit = 1_000_000        // of Concurrency and Rate
+	MaxLimit = 1_000_000        // the maximum of Concurrency and of Rate
 	MaxPerMs = 24 * 3600 * 1000 // a day
 )
 
 // Limit bounds the deliveries of a stack to all workers together. A field of 0 sets no bound.
 type Limit struct {
-	Concurrency uint64 // the maximum of open leases
-	Rate        uint64 // the maximum of deliveries in any PerMs of log time
+	Concurrency uint64 // the maximum number of open leases
+	Rate        uint64 // the maximum number of deliveries in any PerMs ms of log time
 	PerMs       uint64
 }
 
@@ -42,7 +42,7 @@ func (l Limit) Valid() bool {
 // refillRate parts come back in each millisecond.
 type limiter struct {
 	Limit
-	spentParts uint64 // the parts that the bucket lacked at refilledAt
+	spentParts uint64 // how many parts of tokens the bucket was short of full at refilledAt
 	refilledAt uint64 // log time, ms
 }
 
@@ -66,16 +66,16 @@ func (l *limiter) refillRate() uint64 { return l.Rate - l.Rate/10 }
 // tokens returns the whole tokens that the bucket had at its last refill. The limit needs a rate.
 func (l *limiter) tokens() uint64 { return (l.burst()*l.PerMs - l.spentParts) / l.PerMs }
 
-// refill adds the parts that have come back until a log time.
+// refill adds the parts of tokens that have accrued between the last refill and the log time now.
 func (l *limiter) refill(now uint64) {
 	elapsedMs := min(excess(now, l.refilledAt), l.PerMs) // one period fills any bucket
 	l.spentParts = excess(l.spentParts, elapsedMs*l.refillRate())
 	l.refilledAt = now
 }
 
-// inherit gives the bucket the tokens that the bucket old had at its last refill, as far as they
-// fit. It includes the fraction of the next token, so that frequent changes of the limit cannot
-// starve the stack. Both limits must have a rate.
+// inherit gives l the tokens that old had at its last refill, up to the size of l's bucket. It also
+// carries over a partly refilled token, so that frequent changes of the limit cannot starve the
+// stack. Both limits must have a rate.
 func (l *limiter) inherit(old *limiter) {
 	leftParts := old.burst()*old.PerMs - old.spentParts
 	fraction := leftParts % old.PerMs * l.PerMs / old.PerMs

@@ -2,7 +2,7 @@ package keyspace
 
 // Message is what a command has published on a channel. It is not part of the state.
 type Message struct {
-	Op      uint64 // of the command
+	Op      uint64 // the op of the command that published it
 	Channel string
 	Payload []byte // it must not be modified
 }
@@ -11,7 +11,8 @@ type Message struct {
 // drops the message.
 func (e *Editor) AddMessage(m Message) { e.messages = append(e.messages, m) }
 
-// TakeMessages returns the recorded messages, and forgets them. Their command must be final.
+// TakeMessages returns the recorded messages, and forgets them. Call it only when their command can
+// no longer be rolled back.
 func (e *Editor) TakeMessages() (all []Message) {
 	all, e.messages = e.messages, nil
 	return all

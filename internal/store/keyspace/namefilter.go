@@ -41,8 +41,9 @@ func (e *Editor) addName(b *base, of Type, name string) {
 	}
 }
 
-// rebuildFilter rebuilds the filter's bits for each type that has many deleted names, which drops
-// those names. No checkpoint may be open, because a rollback restores names.
+// rebuildFilter clears deleted names out of the filter, by rebuilding the bits of each type that
+// has many of them. No checkpoint may be open, because a rollback could restore a name that the
+// filter then lacks.
 func (k *Keyspace) rebuildFilter() {
 	f := k.filter
 	for _, c := range k.all() {

@@ -5,7 +5,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// offer is a statemachine.Offer in a database.
+// offer is a statemachine.Offer with the number of the database that its name belongs to.
 type offer struct {
 	statemachine.Offer
 	database int
@@ -18,7 +18,8 @@ func (e *Editor) Offer(name string, count int) {
 	e.onItemsAdded(name, uint64(count))
 }
 
-// offerRoom notes that count more items of a limited stack have become reservable.
+// offerRoom records a wake-up for count blocked reserves, because a stack's limit now allows that
+// many more deliveries.
 func (e *Editor) offerRoom(l *List, count uint64) {
 	if count > 0 {
 		e.pendingOffer(l.name).Room += int(count)

@@ -3,12 +3,14 @@ package keyspace
 import "github.com/drystone-store/drystone/internal/core/statemachine"
 
 // A popped item that reached no client is put back, unless its name was purged meanwhile: deleted,
-// flushed, replaced or expired. The deletion buckets of WATCH (changeops.go) cannot show a purge: a
-// pop of the last item counts there too, and a hash collision would lose the item.
+// flushed, replaced or expired. The deletion buckets of WATCH (changeops.go) cannot be used to
+// detect a purge. They also record the pop of a list's last item as a deletion, and a hash
+// collision would look like a purge, so the item would be lost.
 //
-// So the table of deletions has further rows. One has the op of the last flush. The others form a
-// hash table of purgeSlots pairs, each with the hash and the op of the last name that was purged in
-// that table slot. There a collision only makes the store forget a purge.
+// So purges have their own rows in the table of deletions. One row has the op of the last flush.
+// The others form a hash table with purgeSlots entries. Each entry is two rows: the hash of the
+// last name that was purged there, and the op of that purge. A collision in this table only makes
+// the store forget a purge.
 const (
 	purgeSlots   = 1 << 12
 	lastFlushRow = allNames + 1
@@ -22,8 +24,9 @@ func purgeRow(name string) (row, hash uint64) {
 	return lastFlushRow + 1 + 2*(hash%purgeSlots), hash
 }
 
-// NotePurge records that the command purges a name. of is the type of its object, or 0 if there is
-// no object, as after the pop of the last item.
+// NotePurge records that the command deletes or replaces a name, so that items popped from it are
+// not put back. of is the type of the name's object, or 0 if there is no object, as after the pop
+// of the last item.
 func (e *Editor) NotePurge(name string, of Type) {
 	if e.Rules.PutsBackPops && (of == 0 || of == Stack || of == Set || of == SortedSet) {
 		row, hash := purgeRow(name)
@@ -38,7 +41,8 @@ func (e *Editor) noteFlush() {
 	}
 }
 
-// PurgedSince reports whether a name is known to have been purged after an op.
+// PurgedSince reports whether a name is known to have been deleted, flushed, replaced or expired
+// after an op.
 func (e *Editor) PurgedSince(name string, op uint64) bool {
 	at := e.deletions.get
 	var o Object

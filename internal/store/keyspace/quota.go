@@ -28,8 +28,9 @@ const (
 	maxLeasesAtCeiling            = 4096
 	groupBytesPastCeiling         = 1 << 20
 
-	// A script may use half of a small quota. BullMQ's workers log more bytes of events than a short
-	// job frees, until that log has reached its length.
+	// A script gets a larger reserve: half of the quota, up to 1 MiB. BullMQ's workers need it:
+	// finishing a short job adds more bytes to their event log than it frees, until that log has
+	// reached its maximum length.
 	scriptReserveShare, maxScriptReserveBytes = 2, 1 << 20
 
 	lowWaterSeed = 0x6c6f77 // "low"
@@ -38,15 +39,19 @@ const (
 // Effect describes what a command has done. Admits uses it, with the sizes before and after the
 // command, to enforce the quota.
 type Effect struct {
-	Took     bool // it has taken an item or a member, or acknowledged an item
-	Pipeline bool // its steps are separate commands, which must not use each other's reserve
-	Scripted bool // a script in it has written
+	Took bool // the command has taken an item or a member, or acknowledged an item
+	// Pipeline is set for a batch of separate commands. It gets no reserve, because one command could
+	// use the reserve that only another is entitled to.
+	Pipeline bool
+	Scripted bool // a script in the command has written
 
 	added         additions
 	deadStacks    uint64 // the bytes of the dead-letter stacks that it has created
 	mayCreateDead bool   // it has begun a lease whose end would create a dead-letter stack
 	grewGroup     bool
-	manyPending   bool // it has added a pending entry beyond maxLeasesAtCeiling
+	// manyPending is set if the command has grown a consumer group beyond maxLeasesAtCeiling pending
+	// entries.
+	manyPending bool
 }
 
 // AtQuota reports whether a command that begins now must pass Admits. Call it before each command.
@@ -62,8 +67,9 @@ func (e *Editor) AtQuota(settings *api.Settings) bool {
 // Usage is a measurement of the data's size. Admits compares the Usage before and after a command.
 type Usage struct {
 	bytes uint64
-	// The payload of keys, of hashes, sets and sorted sets, and of the other types. An item counts
-	// the same whether it waits, is reserved or has returned.
+	// These are the payload bytes of three classes of objects. keys covers keys; members covers
+	// hashes, sets and sorted sets; others covers the remaining types. An item counts the same whether
+	// it waits, is reserved or has returned.
 	keys, members, others uint64
 	overheadRows, leases  int
 }
@@ -102,7 +108,9 @@ func (e *Editor) Admits(before Usage, quota uint64) bool {
 	e.small.shrinkTo(before.bytes - e.lowWater)
 	ceiling := e.lowWater + max(quota/ceilingShare, minCeilingBytes)
 	switch bytes := excess(after.bytes, e.small.used()); {
-	case after.payload() > before.payload()+effect.deadStacks: // a lease can end at any time
+	// A new dead-letter stack does not count as growth, because a lease must be able to end at any
+	// time.
+	case after.payload() > before.payload()+effect.deadStacks:
 		if !effect.Took {
 			return !effect.Pipeline && e.chargeSmallReserve(&before, &after, quota)
 		}

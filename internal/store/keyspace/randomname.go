@@ -6,12 +6,12 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// A name cannot be looked up by its rank, but anchors are sorted by a hash (anchors.go). So a
-// random name is drawn from the names that follow a random anchor. Changing one of these constants
-// needs a cluster version.
+// Names cannot be looked up by rank, so RandomName cannot simply draw a rank. It uses the anchors:
+// a sample of the names, indexed by their hashes (anchors.go). It picks a random anchor, and draws
+// one of the names that follow it. Changing one of these constants needs a cluster version.
 const (
 	minCandidates    = 16
-	maxSoughtAnchors = 256 // of each type
+	maxSoughtAnchors = 256 // how many anchors of each type anchorFrom examines
 )
 
 // RandomName returns a name with a prefix, or "" if there is none. The chances of the names are
@@ -24,7 +24,8 @@ func (e *Editor) RandomName(prefix string, seed uint64, visit func(bytes int)) (
 	candidates := uint64(0)
 	for lap, from := range [...]string{anchor, ""} {
 		for n := range e.Names(prefix, from) {
-			// Without an anchor, the prefix has a small share of the names, and all are candidates.
+			// If no anchor has the prefix, only a small share of the names has it, so all of those names are
+			// candidates.
 			if visit(len(n.Name)); lap > 0 && n.Name >= anchor ||
 				anchor != "" && candidates >= minCandidates && isAnchor(CursorOf(n.Name)) {
 				return name

@@ -18,7 +18,7 @@ const (
 	// MaxScriptsBytes bounds the total ScriptSize of the scripts from EVAL, plus ScriptOverhead for
 	// each. Before api.ScriptUsesSince it bounds all scripts.
 	MaxScriptsBytes = 2 << 20
-	// MaxLoadedScriptsBytes is the same for the texts of SCRIPT LOAD.
+	// MaxLoadedScriptsBytes is like MaxScriptsBytes, for the scripts from SCRIPT LOAD.
 	MaxLoadedScriptsBytes = 8 << 20
 	// ScriptOverhead is the number of bytes that a script counts besides its text.
 	ScriptOverhead = 128
@@ -217,7 +217,8 @@ func (s *scripts) count(script storedScript, times int) {
 	s.queueOf(script).bytes += times * (ScriptSize(script.Text) + ScriptOverhead)
 }
 
-// hasUse reports whether a script has state that cluster version 5 lacks.
+// hasUse reports whether a script has eviction state that cluster version 5 does not record: it
+// came only from EVAL, or it was used after it was stored.
 func (s storedScript) hasUse() bool { return s.evaluated || s.used != s.stored }
 
 func (s storedScript) hashOfUse() uint64 {
@@ -275,5 +276,7 @@ func (s *scripts) readOne(r *codec.Reader, format byte) {
 		r.Fail(errContradiction)
 	}
 	s.add(script)
-	s.clock = script.used // the most recently used script is never dropped
+	// The snapshot does not store the clock. It equals the last use of the most recently used script,
+	// which is read last and is never evicted.
+	s.clock = script.used
 }

@@ -7,10 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// The small reserve lets workers register and take locks at the quota (quota.go). It admits a small
-// write that adds only keys with a TTL, or members of hashes, sets and sorted sets. Some producers
-// make such writes too, so half of the reserve is kept for writes with short values and short TTLs.
-// Within that half, the last eighth of the reserve is kept for writes to an object that expires.
+// The small reserve is an allowance above the quota that lets workers register and take locks in a
+// full store (quota.go). It admits a small write that adds only keys with a TTL, or members of
+// hashes, sets and sorted sets. Some producers make such writes too, and must not use it up. So
+// writes with long values or long TTLs may use only half of it. Its last eighth is only for short
+// writes to an object that expires.
 //
 // Changing one of these constants needs a cluster version.
 const (
@@ -21,9 +22,9 @@ const (
 	maxShortBytes, maxShortTTLMs = 128, 3_600_000
 )
 
-// smallReserve counts the bytes of the small reserve that are in use. No object records that it
-// came from the reserve, so bytes are refunded when any keys or members are removed, or when the
-// data shrinks to its low-water mark.
+// smallReserve counts the bytes of the small reserve that are in use. Objects do not record whether
+// the reserve paid for them. So bytes are refunded when any keys or members are removed, or as the
+// data shrinks back towards Keyspace.lowWater.
 type smallReserve struct{ keys, members halves }
 
 type halves struct{ short, long uint64 }
@@ -56,7 +57,7 @@ func excess(a, b uint64) uint64 { return a - min(a, b) }
 // additions has the keys and members that a command at the quota has created or made longer.
 type additions struct {
 	recorded bool // false below the quota, and once the command is too large
-	long     bool // a value or a member is not short
+	long     bool // a value or a member is longer than maxShortBytes
 	bytes    int
 	objects  []addedTo
 }
@@ -109,7 +110,8 @@ func (e *Editor) longestAddedTTL() (ms uint64, ok bool) {
 	return ms, true
 }
 
-// chargeSmallReserve charges a command's growth, and reports whether the reserve admits it.
+// chargeSmallReserve charges the bytes that a command has added to the small reserve, and reports
+// whether they are allowed and fit.
 func (e *Editor) chargeSmallReserve(before, after *Usage, quota uint64) bool {
 	ttl, ok := e.longestAddedTTL()
 	if !ok || len(e.Effect.added.objects) == 0 || after.others > before.others {
@@ -130,8 +132,9 @@ func (e *Editor) chargeSmallReserve(before, after *Usage, quota uint64) bool {
 }
 
 // RefundSmallReserve credits the small reserve with the bytes of the keys and members that were
-// removed since the Usage before. It credits nothing if items were removed too: then a job has
-// ended, and the bytes go back to the reserve for draining (quota.go). No checkpoint may be open.
+// removed since before was measured. It credits nothing if items were removed too. In that case a
+// job has ended, and the freed bytes belong to the main reserve, which lets workers drain a queue
+// (quota.go). No checkpoint may be open.
 func (d *Databases) RefundSmallReserve(before Usage) {
 	r := &d.byNumber[0].small
 	if r.used() == 0 {

@@ -16,14 +16,15 @@ import (
 
 const (
 	minAgeStepMs = 256
-	ageShare     = 12 // an age is too high by at most 1/ageShare of it, or by minAgeStepMs
+	// Rounding overstates an age by at most 1/ageShare of that age, or by minAgeStepMs.
+	ageShare = 12
 
 	runBytes, runsBytes = 16, 32
 )
 
-// RoundSince rounds since, the log time at which an item began to wait, down to a multiple of a
-// power of two that grows with the item's age. Two times that round to the same value also do so
-// for every later now.
+// RoundSince rounds down since, the log time at which an item began to wait. The result is a
+// multiple of a power of two, which is larger for older items. Once two times round to the same
+// value, they keep doing so as now advances.
 func RoundSince(since, now uint64) uint64 {
 	for step := uint64(1) << bits.Len64(excess(now, since)/ageShare); step > minAgeStepMs; step /= 2 {
 		if start := since &^ (step - 1); excess(now, start+step)/ageShare >= step {
@@ -80,8 +81,7 @@ func (l *List) sinceAt(end End) uint64 {
 	return l.above.all[len(l.above.all)-1].since
 }
 
-// agesOf returns the ages that consist of the runs in all, which must not be empty. It keeps the
-// slice.
+// agesOf builds an ages from a list of runs, which must not be empty. It keeps the slice.
 func agesOf(all []run) ages {
 	if len(all) == 1 {
 		return ages{since: all[0].since}
@@ -111,9 +111,9 @@ func (c *stacks) setAges(l *List, to ages) {
 	l.assign(to)
 }
 
-// beginRun starts a new run at an end of the list, unless the run there already has the time since.
-// It also merges old runs. Call it before pushing at least one item that has waited since that
-// time.
+// beginRun starts a new run at an end of the list, for items that began to wait at the log time
+// "since". It does nothing if the run at that end already has that time. It also merges old runs.
+// Call it before pushing at least one such item.
 func (e *Editor) beginRun(l *List, end End, since uint64) {
 	if since &^= minAgeStepMs - 1; since == l.sinceAt(end) {
 		return
@@ -127,7 +127,8 @@ func (e *Editor) beginRun(l *List, end End, since uint64) {
 	} else {
 		all = slices.Insert(all, 0, run{l.lo() - 1, since})
 	}
-	if since+minAgeStepMs > e.Now { // an older time means that an edit puts items back
+	// Merge runs only for a new arrival. An older time means that an edit is putting items back.
+	if since+minAgeStepMs > e.Now {
 		for i := range all {
 			all[i].since = RoundSince(all[i].since, e.Now)
 		}
@@ -147,8 +148,9 @@ func (c *stacks) endRun(l *List) {
 	}
 }
 
-// without returns the runs that are left after one was dropped; rest lists them. It copies rest
-// only now and then, to free the memory of dropped runs.
+// without returns r without the run "dropped"; rest is the remaining runs. The result usually
+// shares memory with r. Now and then it copies rest, so that the memory of dropped runs can be
+// freed.
 func (r *runs) without(dropped run, rest []run) *runs {
 	if len(rest) == 0 {
 		return nil
@@ -189,8 +191,8 @@ func (e *Editor) arrival() uint64 {
 	return e.Now
 }
 
-// BeginAges records the current log time as the time of the upgrade. Items that were pushed under
-// earlier cluster versions count as waiting since then.
+// BeginAges records the current log time as the time of the upgrade to api.QueuesSince, from which
+// items have ages. Items that were pushed earlier count as waiting since then.
 func (e *Editor) BeginAges() {
 	for n := range e.active.each {
 		if k := e.byNumber[n]; k.stacks.filled > 0 {

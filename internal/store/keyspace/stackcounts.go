@@ -11,7 +11,8 @@ import (
 // a stack without workers pays nothing for them, and an ack need not change the list.
 type JobCounts struct{ Done, Failed uint64 }
 
-// The row has a fixed size, so only the first count adds to the size of the data.
+// countsBytes is the size of a row of JobCounts. It is fixed, so the data grows only when a stack's
+// row is created.
 const countsBytes = 16
 
 func splitCounts(row []byte) JobCounts {

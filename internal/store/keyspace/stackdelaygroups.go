@@ -16,8 +16,8 @@ const delayGroupsBytes = 768
 // a list without job groups needs no memory for it.
 type delayGroups struct {
 	counts persistent.Packed // the number of items of each group
-	ids    persistent.Packed // a delayGroupPrefix and the ID as a key, for each item
-	pushes persistent.Packed // a delayedPushPrefix and the Schedule as a key, for each delayed push
+	ids    persistent.Packed // a key for each item: its delayGroupPrefix, then its ID
+	pushes persistent.Packed // a key for each delayed push: delayedPushPrefix, then Schedule
 }
 
 // delayGroups returns the index of a list, or nil if no delayed item has a group.

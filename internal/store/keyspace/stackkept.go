@@ -10,10 +10,10 @@ import (
 )
 
 // Kept names are a part of their List, like delayed items, so they are deleted and renamed with it
-// in constant time. Outside of it there is only a timer for the name that expires first.
+// in constant time. The only state outside the List is a timer for the name that expires first.
 
 const (
-	keptNameBytes  = 64  // the payload of a kept name, besides the name in two keys
+	keptNameBytes  = 64  // the payload of a kept name, besides two copies of the name
 	keptNamesBytes = 512 // the overhead of a stack with kept names, besides its name in the timer
 
 	keptSeed = 0x6b657074 // "kept"
@@ -25,8 +25,10 @@ type KeptName struct {
 	Done       bool   // the job was acknowledged
 	Deliveries uint64 // the job's deliveries, if it is done
 
-	job      uint64
-	imported bool // job may differ from the real job's ID, because an import assigns new IDs
+	job uint64
+	// imported is set by an import. The field job may then differ from the job's ID, because an import
+	// assigns new IDs.
+	imported bool
 }
 
 // Record encodes or decodes the row.
@@ -59,7 +61,7 @@ func (k *KeptName) status() JobStatus {
 // keptNames holds the kept names of one list.
 type keptNames struct {
 	byName  persistent.Packed
-	byTime  persistent.Packed // KeptName.Until in 8 bytes and the name, as a key
+	byTime  persistent.Packed // a key for each name: KeptName.Until in 8 bytes, then the name
 	payload uint64
 	sum     uint64 // the sum of the rows' hashes
 }
@@ -81,8 +83,8 @@ func (n *keptNames) get(name string) (KeptName, bool) {
 	return KeptName{}, false
 }
 
-// countKept adds a kept name that the list does not have if times is 1, and removes an existing one
-// if times is -1.
+// countKept adds a kept name if times is 1, and removes it if times is -1. A name that is added
+// must be new, and one that is removed must exist.
 func (l *List) countKept(name string, k KeptName, times int) {
 	if l.kept == nil {
 		l.expand()
@@ -156,8 +158,8 @@ func (e *Editor) KeptNames(l *List) iter.Seq2[string, KeptName] {
 	}
 }
 
-// KeptCount returns the number of kept names, in constant time. Like the quota, it counts an
-// expired name until an entry has removed it.
+// KeptCount returns the number of kept names, in constant time. An expired name still counts until
+// it has been removed, as it does for the quota.
 func (l *List) KeptCount() uint64 {
 	if l.kept == nil {
 		return 0
@@ -200,9 +202,9 @@ func (e *Editor) markDone(stack string, job Job, deliveries uint64) {
 	}
 }
 
-// expireKeptNames removes up to MaxExpired expired names. They do not share this limit with other
-// deadlines, so that a backlog of names does not delay the expiry of leases and keys. Nothing
-// observes the removal, so it takes no op.
+// expireKeptNames removes up to MaxExpired expired names. This limit is separate from the one for
+// objects and leases, so that a backlog of names does not delay their expiry. The removal is
+// invisible to clients, so it uses no op.
 func (e *Editor) expireKeptNames() {
 	timers := &e.stacks.keptTimers.Packed
 	for left := MaxExpired; left > 0 && e.Expired(firstTime(timers)); {

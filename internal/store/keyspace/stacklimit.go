@@ -8,9 +8,9 @@ import (
 // A stack with a Limit has the limitedMark, and its limiter is a row in stacks.limiters.
 //
 // Whether a reserve can take an item must follow from the stored state alone, and never from the
-// clock. The reason is Store.MustWait: it affects what an entry does, but gets no
-// statemachine.Context, so Editor.Now is then the time of the node's last command or query, which
-// differs between nodes.
+// clock. Store.MustWait asks that question, and its answer affects what a log entry does. But it
+// gets no statemachine.Context, so Editor.Now is still the time of the node's last command or
+// query, which differs between nodes.
 //
 // A stack with items and an empty bucket therefore has a timer, at which Expire refills the bucket.
 // A stack without items has no timer, and so causes no log entries. Its bucket is refilled when an
@@ -26,8 +26,9 @@ func (k *Keyspace) Limit(l *List) Limit { return k.stacks.limiter(l).Limit }
 // ThrottledUntil returns the log time until which the rate of a stack holds back its items, or 0.
 func (k *Keyspace) ThrottledUntil(l *List) uint64 { return k.stacks.refillTimer(l) }
 
-// Reservable returns the number of items that reserves can take from a stack. If that is not 0, a
-// reserve may get more, because it refills the bucket.
+// Reservable returns the number of items that reserves can take from a stack now, given its pause
+// and its limit. It counts the tokens as of the bucket's last refill. A successful reserve refills
+// the bucket, so more items may then become reservable.
 func (k *Keyspace) Reservable(l *List) uint64 {
 	if l.Paused() {
 		return 0
@@ -43,9 +44,10 @@ func (k *Keyspace) Reservable(l *List) uint64 {
 	return count
 }
 
-// SetLimit replaces the limit of a stack, and clears List.Transient. limit must be Valid. If the
-// stack had no rate, the token bucket starts full. An unchanged rate keeps its bucket, and a
-// changed rate inherits the tokens that are left.
+// SetLimit replaces the limit of a stack, and clears List.Transient. It does nothing if the limit
+// is unchanged. limit must be Valid. An unchanged rate keeps its token bucket. Under
+// Rules.InheritsTokens, a changed rate inherits the tokens that are left. Otherwise the bucket
+// starts full.
 func (e *Editor) SetLimit(l *List, limit Limit) {
 	old := e.stacks.limiter(l)
 	if limit == old.Limit {
@@ -99,7 +101,8 @@ func (e *Editor) refillDue() {
 	}
 }
 
-// limitedStack returns the list of a stack if it has a limit, even if it has expired.
+// limitedStack returns the list of a stack that has a limit. It also returns a stack that has
+// expired.
 func (k *Keyspace) limitedStack(name string) (*List, bool) {
 	if k.stacks.limiters.Len() == 0 {
 		return nil, false
@@ -128,7 +131,8 @@ func (e *Editor) onLeaseEnded(stack string) {
 		return
 	}
 	freeLeases := excess(e.Limit(l).Concurrency, e.Reserved(stack))
-	if freeLeases > 0 && freeLeases == e.Reservable(l) { // nothing else bounds the reserves
+	// The free lease helps only if concurrency is the tightest bound on reserves.
+	if freeLeases > 0 && freeLeases == e.Reservable(l) {
 		e.offerRoom(l, 1)
 	}
 }

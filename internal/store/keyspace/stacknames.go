@@ -11,10 +11,10 @@ import (
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
-// Three indexes find the jobs with a unique name: among a list's waiting items, among its delayed
-// items, and among all leases. An index is changed only by the functions that add a job to the sums
-// or subtract it. So however a job leaves a stack, its name cannot stay behind in an index. The
-// indexes are neither stored nor hashed: a restore rebuilds them.
+// Four indexes find the jobs with a unique name: among a list's waiting items, its parked jobs and
+// its delayed items, and among all leases. An index is changed only by the functions that add a job
+// to the sums or subtract it. Every way out of a stack passes through them, so a name cannot stay
+// behind in an index. The indexes are neither stored nor hashed: a restore rebuilds them.
 //
 // A key has the name, the job's ID and the job's location, so a name can have several jobs, and the
 // oldest comes first.
@@ -108,7 +108,7 @@ func findByPrefix(m *persistent.Packed, prefix []byte) (rest []byte, found bool)
 	return nil, false
 }
 
-// WaitingNames returns how many waiting items have a unique name.
+// WaitingNames returns how many waiting items have a unique name, not counting parked jobs.
 func (l *List) WaitingNames() int {
 	if l.jobs == nil {
 		return 0
@@ -179,7 +179,8 @@ func (c *stacks) countLeaseName(stack string, lease uint64, job Job, times int) 
 	c.overhead += uint64(times * len(stack))
 }
 
-// reservedJob returns the first reserved job with a unique name, in the order of stacks.leaseNames.
+// reservedJob returns a reserved job with a unique name. If there are several, it prefers those
+// with Job.Keeps, and among them the oldest.
 func (k *Keyspace) reservedJob(stack, name string) (JobStatus, bool) {
 	if k.stacks.leaseNames.Len() == 0 {
 		return JobStatus{}, false

@@ -11,9 +11,11 @@ import (
 
 // stackTable holds the stacks by name. Listings and snapshots need the names in an ordered map that
 // can be forked. But among a million names, nearly every step of a search in that map misses the
-// CPU's cache. So operations find their stack through a hash index. The ordered map has only each
-// list's number in an arena: when a list that a snapshot shares is copied, the copy replaces it in
-// the arena, without a search.
+// CPU's cache. So operations find their stack through a hash index.
+//
+// The ordered map does not point to the lists: it stores each list's position in an arena. When a
+// list is copied because a snapshot shares it, only that place in the arena changes, and the map is
+// not searched.
 type stackTable struct {
 	numbers btree.Map[string, uint32] // each stack's index in arena, by name
 	arena   arena.Arena[*List]
@@ -53,8 +55,8 @@ func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 	}
 }
 
-// fork makes later changes of t copy-on-write. A copy of t from before may only be read, and not
-// with Get, because it shares index.
+// fork makes later changes of t copy-on-write. An earlier copy of t may then only be read. It must
+// not use index, which it still shares with t; stacks.freeze sets that to nil.
 func (t *stackTable) fork() { t.numbers, t.arena = btree.Fork(&t.numbers), arena.Fork(&t.arena) }
 
 // add adds a stack with a new name.

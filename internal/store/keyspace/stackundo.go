@@ -2,17 +2,17 @@ package keyspace
 
 import "slices"
 
-// Pushes, pops, and changes of traits, job rows and kept names each leave an undo record, and a
-// rollback reverts them one by one. Before any other change, the list is forked. A list that was
-// created or forked since the checkpoint needs no more records: an earlier record already restores
-// the former state of its name.
+// These changes of a list each leave an undo record, which a rollback reverts: pushes, pops, and
+// changes of its flags, job rows, runs, parked jobs and kept names. Before any other change, the
+// list is forked. A list that was created or forked since the checkpoint needs no more records,
+// because an earlier record already drops or replaces it as a whole.
 
 // save makes a rollback restore a whole list. The list keeps its address, which callers hold.
 func (c *stacks) save(l *List) {
 	if u := c.undo; u.needs(l.epoch) {
 		old := *l
 		u.add(l.epoch, listForkBytes, func(*undoRecord) {
-			old.number = l.number // undoing a later deletion may have changed its number
+			old.number = l.number // restoring a deleted list may have given it a new number
 			*l = old
 			c.byName.set(l)
 		})
@@ -62,8 +62,9 @@ func (c *stacks) pop(l *List, end End) string {
 	return item
 }
 
-// countJob calls List.countJob, and adds an undo record. The record has a copy of jobs.rowsByRun,
-// because a rollback may split runs whose buckets have been merged.
+// countJob calls List.countJob, and adds an undo record. The record restores jobs.rowsByRun from a
+// copy. A rollback can split runs that were merged, and the merged buckets could not be split to
+// match.
 func (c *stacks) countJob(l *List, position uint64, row jobRow, times int) {
 	if r := c.record(l, slotDetailsBytes+len(row.Error)+len(row.Unique), nil); r != nil {
 		var rowsByRun histogram

@@ -13,7 +13,7 @@ import (
 
 // streamState is the state of a Stream besides its entries and Head, from api.GroupsSince on.
 type streamState struct {
-	Added      uint64 // how many entries it has ever had; Save raises it to Len
+	Added      uint64 // how many entries the stream has ever had; Save stores at least Len
 	MaxDeleted string // the highest ID that XDEL has deleted, or ""
 	groups     *groupTree[groupState]
 }

@@ -19,8 +19,8 @@ type table struct {
 	frozen bool   // see collection.freeze
 }
 
-// Get returns the row of a name, which is valid until the next change. An operation that reads a
-// row and then sets or removes it searches only once.
+// Get returns the row of a name, which is valid until the next change. The table remembers where it
+// found the row, so a following Set or Delete of that name needs no second search.
 func (t *table) Get(name string) (row []byte, found bool) {
 	if t.frozen {
 		return t.Packed.Get(name)
@@ -47,8 +47,8 @@ func (e *Editor) countRow(b *base, t *table, name string, row []byte, payload, t
 	b.hash += uint64(times) * statemachine.HashBytes(statemachine.HashString(t.seed, name), row)
 }
 
-// keepRow keeps the buffer of a row that has been stored, to encode the next row, unless it is
-// large.
+// keepRow keeps a row's buffer in Editor.row, so that the next row can be encoded into it. It drops
+// a large buffer. Call it after the row has been stored.
 func (e *Editor) keepRow(row []byte) {
 	if cap(row) <= maxRowKept {
 		e.row = row

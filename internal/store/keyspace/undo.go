@@ -104,10 +104,10 @@ type asideRows struct {
 	old, created persistent.Packed
 }
 
-// setAside saves the old value of a row once the undo records are full, and reports whether it
-// could. It avoids a fork of the map, with which a command that changes one row in each page would
-// double the data. For each map, a command sets rows aside under only one checkpoint, so that no
-// row is saved twice.
+// setAside saves the old value of a row in an asideRows once the undo log is full, and reports
+// whether it could. The alternative is to fork the map, but then a command that changes one row in
+// each page would copy every page, and double the data. For each map, a command sets rows aside
+// under only one checkpoint, so that no row is saved twice.
 func (m *undoRows) setAside(key string, old []byte, found bool) bool {
 	u := m.undo
 	a := u.aside[m]
@@ -116,7 +116,9 @@ func (m *undoRows) setAside(key string, old []byte, found bool) bool {
 			u.aside = map[*undoRows]*asideRows{}
 		}
 		u.aside[m] = a
-		u.add(m.epoch, maxUndoBytes, func(*undoRecord) { a.restore(m) }) // no later row gets a record
+		// This record counts as maxUndoBytes, so the log stays full, and no later row gets its own
+		// record.
+		u.add(m.epoch, maxUndoBytes, func(*undoRecord) { a.restore(m) })
 	} else if a.epoch != u.epoch || a.since != u.since {
 		return false
 	}
@@ -153,7 +155,7 @@ func (m *undoRows) save() {
 		old := *m
 		u.add(m.epoch, 0, func(*undoRecord) {
 			*m = old
-			m.fork() // so that the index drops the newer pages
+			m.fork() // makes the map's hash index forget the pages that were rolled back
 		})
 		m.fork()
 		m.epoch = u.epoch
