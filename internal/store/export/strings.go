@@ -7,7 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxEscapedBytes keeps a line below 40 MiB. The largest value takes 32 MiB in base64.
+// maxEscapedBytes bounds the size of a line's strings after JSON escaping. A line that could exceed
+// it uses base64 instead, in which the largest value takes 32 MiB. So a line stays below 40 MiB.
 const maxEscapedBytes = 36 << 20
 
 // needsBase64 reports whether one of the strings is not valid UTF-8, or whether all together could
@@ -54,7 +55,7 @@ func (w *lineWriter) writeString(s string) {
 }
 
 func (w *lineWriter) writeBase64(s string) {
-	var piece [3 * 128]byte // a multiple of 3 gets no padding
+	var piece [3 * 128]byte // base64 adds no padding to a piece whose length is a multiple of 3
 	for s != "" {
 		n := copy(piece[:], s)
 		w.out.Write(base64.StdEncoding.AppendEncode(w.out.AvailableBuffer(), piece[:n]))

@@ -5,19 +5,21 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// uniqueName is the unique name of a job, or a keyspace.KeptName, which stays taken for a time
-// regardless of its job. It is valid UTF-8, and never in base64.
+// uniqueName describes either the unique name of a job, or a kept name: a unique name that stays
+// taken for a time, even after its job has ended (keyspace.KeptName). The name is valid UTF-8, and
+// is never encoded in base64.
 type uniqueName struct {
 	name  string
-	keeps bool // for a job: it holds the name while it is reserved
-	done  bool // for a kept name: its job was acknowledged
+	keeps bool // the name stays taken while its job is reserved
+	done  bool // the name is a kept name whose job was acknowledged
 }
 
 var keptNames = &list{"kept", (*lineWriter).writeKept}
 
 func (e element) isUnique() bool { return e.unique.name != "" }
 
-// StackCounts counts details of stacks that are exported only if Filter.Details is set.
+// StackCounts counts the unique names and the limits of stacks. An export includes both only if
+// Filter.Details is set.
 type StackCounts struct {
 	UniqueNames int // unique jobs and kept names
 	Limits      int // stacks that have a limit

@@ -21,19 +21,21 @@ import (
 // each entry, which is set if the group had not finished the entry.
 
 const (
-	// maxBacklogBits bounds the total bits in the backlogs of a batch, and thereby the number of
-	// pending entries that the batch creates.
+	// maxBacklogBits bounds the total number of bits in the backlog bitmaps of a batch. Each bit can
+	// make one stream entry pending, so this also bounds the entries that the bitmaps make pending.
 	maxBacklogBits = 1 << 16
-	// maxGroupVisits bounds how often a batch examines a consumer group for which it has no backlog.
-	// Such a visit serves only the Report.
+	// maxGroupVisits bounds how many times a batch examines an existing consumer group for which it
+	// carries no backlog bitmap. Such a visit changes no data: it only counts entries for the Report.
 	maxGroupVisits = 1 << 14
 	groupVisitCost = 256
 
-	// importConsumer is the consumer that owns the entries that a backlog makes pending. An entry that
-	// was also pending in the input later returns to its consumer (see storeGroup).
+	// importConsumer is the consumer that owns the stream entries which storeBacklogs makes pending.
+	// If such an entry was also pending in the input, storeGroup later reassigns it to the consumer
+	// that owned it there.
 	importConsumer = "drystone-import"
-	// restoredIdleMs is the idle time that those entries start with. It is a year, which exceeds the
-	// minimum idle time of any worker's claim.
+	// restoredIdleMs is the initial idle time of an entry that storeBacklogs makes pending. It is a
+	// year, which exceeds the minimum idle time that workers pass to a claim, so they can claim the
+	// entry at once.
 	restoredIdleMs = 365 * 24 * 3_600_000
 )
 
@@ -89,9 +91,10 @@ type groupBacklog struct {
 	ids   []string
 }
 
-// checkGroups counts in the report the entries that p is about to add at or below the position of
-// an existing consumer group, and returns the entries that must become pending. To apply them,
-// store the part, and then pass the result to storeBacklogs.
+// checkGroups finds the new stream entries in p that an existing consumer group would never
+// deliver, because they lie at or below its position. It counts them in the report, and returns the
+// entries that must become pending. To make them pending, store the part, and then pass the result
+// to storeBacklogs.
 func (t *Report) checkGroups(x *execution.Execution, p *part) (backlogs []groupBacklog) {
 	if p.of != keyspace.Stream || p.mark == groupMark {
 		return nil
@@ -154,7 +157,8 @@ func storeBacklogs(x *execution.Execution, stream string, backlogs []groupBacklo
 			break // the store rolls the batch back
 		}
 		g, _ := d.Group(b.group)
-		// The consumer must not look idle: workers delete such consumers, with their pending entries.
+		// Mark importConsumer as active now, because workers delete idle consumers together with their
+		// pending entries.
 		g.SetConsumer(importConsumer, int64(x.Now))
 		for _, id := range b.ids {
 			if _, found := g.Pending(id); !found {

@@ -33,7 +33,7 @@ var (
 // Mode selects how an import treats a name that already exists in the store.
 type Mode uint8
 
-// The modes.
+// The modes of an import, which decide what happens to an existing object of the same name.
 const (
 	Refuse Mode = iota
 	Replace
@@ -47,10 +47,11 @@ type Action uint8
 // The actions. A write ignores its parts unless its action is Advance.
 const (
 	Advance Action = iota
-	// Finish marks the import as finished and removes its progress, if that has reached Batch.From. In
-	// a check, it requests the size estimates of the Forecast.
+	// Finish marks the import as finished and deletes its stored progress, provided that at least
+	// Batch.From parts are applied. In a Check, it instead requests the size estimates of the
+	// Forecast.
 	Finish
-	Restart // removes the progress, unless it has changed after Batch.Since
+	Restart // deletes the stored progress, unless it has changed after the op Batch.Since
 )
 
 // IDBytes is the length of a Batch.ID.
@@ -62,8 +63,9 @@ type Batch struct {
 	Mode   Mode
 	Action Action
 	From   uint64 // how many parts of the input precede this batch
-	// Since is a Result.Op that the client has received in its current run. If an import of the same
-	// input has finished after that op, the batch has no effect.
+	// Since is an op (the number of an executed request) that the client has received as Result.Op
+	// during its current run. If an import of the same input has finished after that op, the batch has
+	// no effect.
 	Since uint64
 	Parts []byte // the encoded parts; see readPart
 }
@@ -78,7 +80,7 @@ func (b *Batch) Record(r *codec.Record) {
 	r.Bytes(&b.Parts)
 }
 
-// Fields returns nothing: the routes have a handler of their own.
+// Fields returns no inputs, because the import routes have their own HTTP handler.
 func (*Batch) Fields() []operation.Field { return nil }
 
 // Names returns the names of the batch's objects.
@@ -107,7 +109,7 @@ func hasNoParts(command []byte) bool {
 // Outcome is the result of importing one object.
 type Outcome uint8
 
-// The outcomes.
+// The possible outcomes of importing one object.
 const (
 	Created Outcome = iota
 	Replaced
@@ -125,7 +127,8 @@ type Progress struct {
 	Mode     Mode   // the mode of the last applied batch
 	Counts   [outcomes]uint64
 
-	// These are the outcome and the deadline of the last object, which the next part may continue.
+	// last and expires are the outcome and the deadline of the most recently imported object. They are
+	// stored because the next part may continue that object.
 	last    Outcome
 	expires uint64
 }
@@ -150,8 +153,8 @@ type Result struct {
 	// none. In the mode Refuse, that is the first part whose name exists, and a write stops there.
 	Conflict      uint64
 	MaxValueBytes uint64 // the cluster's limit on the size of a value
-	// Changed has the numbers of the first parts that would be Replaced or Merged, counted like
-	// Conflict and padded with zeros. Only Check sets it.
+	// Changed identifies the batch's first parts whose outcome would be Replaced or Merged. It holds
+	// their numbers within the batch, counted from 1, and is padded with zeros. Only Check sets it.
 	Changed [10]uint64
 
 	report Report // encoded separately, as the third of Reply.Values

@@ -5,22 +5,25 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// The lists of a Report are bounded in bytes, because the stored records of imports do not count
-// towards the quota. The size of a row is the length of its names plus reportRowBytes.
+// The lists of a Report are bounded in bytes, because the report is stored with the import's
+// progress, which the quota does not limit. The size of a row is the length of its names plus
+// reportRowBytes.
 const maxGroupRowsBytes, maxStackRowsBytes, reportRowBytes = 2048, 1024, 12
 
 // Report lists the effects of an import on workers that an operator might not expect. The report of
-// a check covers only its own batch. From api.UndoSince on, the report of a write covers all
-// batches so far. It is stored with the progress, so that it survives a lost reply or an
-// interrupted run.
+// a Check covers only the checked batch. A Write returns a report from cluster version
+// api.UndoSince on, and that report covers all batches so far. It is stored with the progress, so
+// that it survives a lost reply or an interrupted run.
 type Report struct {
 	Groups      []GroupRow  `json:"groups,omitempty"`
 	OtherGroups EntryCounts `json:"other_groups"` // sums of the groups that do not fit in Groups
-	// Incomplete is set if a batch had more than maxGroupVisits consumer groups to examine.
+	// Incomplete is set if a batch has stopped examining consumer groups at maxGroupVisits. The counts
+	// of Hidden entries may then be too low.
 	Incomplete bool `json:"incomplete"`
 
-	// Unpaused lists the stacks that are not paused after the import, although they were paused in the
-	// input or before they were replaced.
+	// Unpaused lists the stacks that unexpectedly are not paused after the import. Either a merge has
+	// ignored the pause in the input, or the import has replaced a paused stack with one that is not
+	// paused.
 	Unpaused      []ObjectName `json:"unpaused,omitempty"`
 	OtherUnpaused uint64       `json:"other_unpaused"`
 
@@ -63,9 +66,11 @@ func (o *ObjectName) Record(r *codec.Record) {
 // EntryCounts counts the entries that an import has added at or below the position of an existing
 // consumer group, where XREADGROUP does not deliver them as new.
 type EntryCounts struct {
-	Pending  uint64 `json:"pending"`  // made pending, so workers can claim them
-	Finished uint64 `json:"finished"` // the input's group had acknowledged them
-	Hidden   uint64 `json:"hidden"`   // not made pending: the batch has no backlog for the group
+	Pending  uint64 `json:"pending"`  // entries made pending, so that workers can claim them
+	Finished uint64 `json:"finished"` // entries that the exported group had already acknowledged
+	// Hidden counts the entries that are never delivered. The batch has no backlog bitmap for the
+	// consumer group, so the import cannot tell which of them are unfinished.
+	Hidden uint64 `json:"hidden"`
 }
 
 // Record encodes or decodes the counts.
@@ -117,8 +122,9 @@ func (t *Report) addEntries(p *part, group string, counts EntryCounts) {
 	t.Groups = append(t.Groups, GroupRow{ObjectName{p.database, p.name}, []byte(group), counts})
 }
 
-// checkStack adds p's stack to Unpaused or Unlimited, if the import leaves the stack without a
-// pause or a limit that it might be expected to have. It looks only at the first part of an object.
+// checkStack adds p's stack to Unpaused if the import ignores the input's pause or ends an existing
+// pause. It adds the stack to Unlimited if the import removes an existing limit. It looks only at
+// the first part of an object.
 func (t *Report) checkStack(p *part, o *keyspace.Object, outcome Outcome) {
 	if p.continues || p.of != keyspace.Stack || o.Type != keyspace.Stack {
 		return

@@ -20,7 +20,7 @@ type streamHead struct {
 	group, delivered string
 	readPlusOne      uint64 // 0 if the count is unknown
 
-	backlogs []byte // with backlogMark; see part.backlogs
+	backlogs []byte // set only in a part with backlogMark; see part.backlogs
 }
 
 func (p *part) streamHead() (h streamHead, valid bool) {
@@ -57,8 +57,9 @@ func isEntryID(member []byte) bool {
 	return len(member) == streamIDBytes && redis.StreamIDOf(member) != redis.StreamID{}
 }
 
-// storeStream adds the part's entries to the named stream, or, with groupMark, its consumer group
-// with the consumers and pending entries. It skips the elements that the stream already has.
+// storeStream adds the part's entries to the named stream. If the part has groupMark, it instead
+// adds a consumer group, with its consumers and pending entries. It skips the elements that the
+// stream already has.
 func (p *part) storeStream(x *execution.Execution, name string) {
 	d := x.Dict(p.of, name)
 	defer d.Save()
@@ -91,8 +92,9 @@ func (p *part) storeGroup(d *keyspace.Dict, h *streamHead, now int64, r *rules.R
 		v, _ := readDelivery(value)
 		kept, _ := g.Pending(string(id))
 		switch at := now - int64(v.idleMs); {
-		// Give the entry back to its consumer in the input. It keeps its long idle time, so it can still
-		// be claimed at once.
+		// storeBacklogs has made this entry pending for importConsumer. Reassign it to the consumer that
+		// owned it in the input. The entry keeps its long idle time, so workers can still claim it at
+		// once.
 		case isUnclaimed(kept, r):
 			if _, found := g.Consumer(v.consumer); !found {
 				g.SetConsumer(v.consumer, at)

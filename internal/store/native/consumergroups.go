@@ -43,9 +43,9 @@ func (q *ListQueues) place() queuePlace {
 	return queuePlace{database: database, name: name}
 }
 
-// queuePlaces yields, in order, the stacks and consumer groups of the selected database that have
-// the prefix and come after the place after. It does not visit streams without groups. For an
-// expired stream, it yields only the stream's name.
+// queuePlaces yields, in order, the stacks and consumer groups of the selected database. It starts
+// behind the position given in after, and yields only names that begin with prefix. It does not
+// visit streams without consumer groups. For an expired stream, it yields only the stream's name.
 func queuePlaces(x *Execution, prefix string, after queuePlace) iter.Seq[queuePlace] {
 	return func(yield func(queuePlace) bool) {
 		stream := firstStream(x, prefix, after.name)

@@ -34,9 +34,9 @@ func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
 	return r
 }
 
-// find looks up a name whose object should have the type of. It returns the code in the parameter
-// nothing if the name does not exist, WrongType if the object has another type, and BadRequest if
-// the name is invalid.
+// find returns the object with the given name, and OK if it has the expected type (of). Otherwise
+// the code is WrongType for an object of another type, BadRequest for an invalid name, and the
+// caller's own code (nothing) for a missing object.
 func find(
 	x *Execution, name string, of keyspace.Type, nothing execution.Code,
 ) (keyspace.Object, execution.Code) {

@@ -7,9 +7,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// A node runs the sample query on its own state, to record its queue history. The query is not
-// among the Operations, because it has no route, and must not be available as a step of a
-// transaction.
+// The sample query reads the counts of queues. A node runs it on its own state, to record the queue
+// history that the dashboard draws. The query is not among the Operations, because it has no HTTP
+// route, and must not be available as a step of a transaction.
 
 // SampledCandidates bounds each of the two searches that SampleQueues makes for queues that its
 // caller did not name.
@@ -58,10 +58,10 @@ func DecodeSampleQuery(query []byte) (names []QueueName, ok bool) {
 	return names, d.Err() == nil
 }
 
-// SampleQueues returns one sample for each distinct name in names, in order. It appends the samples
-// of other queues, which it finds in two searches: among the first stacks on which a lease has
-// ended, and then among the first stacks of any kind. Each search stops after SampledCandidates
-// stacks, so the cost does not depend on the number of stacks.
+// SampleQueues returns one sample for each distinct name in names, in order, followed by samples of
+// other queues. It searches for those first among the stacks that have job counts (a lease has
+// ended on them), and then among all stacks. Each search stops after SampledCandidates stacks, so
+// the cost does not depend on the number of stacks.
 func SampleQueues(x *Execution, ctx *statemachine.Context, names []QueueName) []QueueSample {
 	x.Begin(ctx)
 	defer x.End()

@@ -10,8 +10,9 @@ import (
 )
 
 // results collects the replies to the steps of a transaction. Before cluster version 4, their total
-// size is unbounded, and the state hash covers all of them. So once they are too long to be
-// delivered, they are encoded into an api.Rope, which stores repeated content only once.
+// size is unbounded. Replies that are too long to deliver still cannot be dropped, because the
+// state hash covers them. To save memory, they are then encoded into an api.Rope, which stores
+// repeated content only once.
 type results struct {
 	execution.TxnReply
 	count, bytes int // the number of steps, and the total size of their replies so far

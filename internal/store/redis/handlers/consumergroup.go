@@ -10,8 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// groupRows has the commands of consumer groups. XREADGROUP and the claim commands have the flag
-// Frees, as a reserve does, so that workers can drain a store that is full.
+// groupRows declares the commands of consumer groups. XREADGROUP and the claim commands have the
+// flag Frees, which lets them run when the store is at its quota. As with a reserve, workers need
+// that to drain a full store.
 var groupRows = []*row{
 	onStream("xgroup|create", -5, redis.Writes, xgroupCreate),
 	onStream("xgroup|setid", -5, redis.Writes|redis.Frees, xgroupSetID),

@@ -37,7 +37,8 @@ func newClaim(c *checked.Call, a [][]byte, invalidIdle redis.ReplyError) claim {
 
 // try claims the entry id for the consumer, if the entry is pending and has been idle for at least
 // minIdle. With FORCE, it also claims an entry that is not pending. If the entry is pending but no
-// longer in the stream, try removes it from the pending entries, and returns true.
+// longer in the stream, try drops it from the pending entries. The result reports such a drop, and
+// not a successful claim.
 func (k *claim) try(id string) (dropped bool) {
 	k.c.PaySteps(checked.PendingSteps)
 	p, pending := k.g.Pending(id)

@@ -9,10 +9,12 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/checked"
 )
 
-// streamCounters holds the values from which Redis derives a consumer group's count of read entries
-// (entries-read in XINFO). Clients can see when that count is unknown, so its methods follow
-// Redis's rules. In Redis 7.0, a known count becomes wrong when a trim removes entries that the
-// group has not read. With the rule ExactGroupLag, the group's next read corrects the count.
+// streamCounters holds the values from which Redis derives how many entries a consumer group has
+// read (entries-read in XINFO). Redis sometimes reports that count as unknown. The methods follow
+// Redis's rules, so that clients see it as unknown in the same cases.
+//
+// In Redis 7.0, a known count becomes wrong when a trim removes entries that the group has not
+// read. With Rules.ExactGroupLag, the group's next read corrects the count.
 type streamCounters struct {
 	added, length int64
 	first, last   string
@@ -30,7 +32,8 @@ func countersOf(d *keyspace.Dict) streamCounters {
 }
 
 // staysValid reports whether read, a consumer group's count of read entries, is still usable at the
-// position id: the count is known, and the stream has no gap at or after id.
+// position id. The count must be known, and the stream's last gap (a deleted entry) must lie before
+// id.
 func (s *streamCounters) staysValid(read int64, id string) bool {
 	return read != keyspace.UnknownRead && s.gap < id
 }
@@ -68,9 +71,9 @@ func replyPosition(c *checked.Call, g *keyspace.Group, s *streamCounters) {
 	if s.added == 0 || !s.staysValid(read, g.LastID) {
 		read = s.addedUpTo(g.LastID)
 	}
-	// While the group's position is inside the stream, the lag is computed from the counters, which
-	// XSETID and ENTRIESREAD may have set. At either end, ExactGroupLag uses the real number of unread
-	// entries instead.
+	// The lag is normally the count of added entries minus the count of read entries. Clients can
+	// overwrite these counts with XSETID and ENTRIESREAD. With Rules.ExactGroupLag, a group whose
+	// position is at either end of the stream reports its real number of unread entries instead.
 	isAtAnEnd := s.length == 0 || g.LastID < s.first || g.LastID >= s.last
 	replyField(c, "lag")
 	if read == keyspace.UnknownRead {
@@ -131,7 +134,8 @@ func xinfoStream(c *checked.Call, a [][]byte) {
 	} else {
 		c.ReplyMap(10)
 	}
-	// Clients require the fields that describe Redis's radix tree, so derive them from the length.
+	// Clients require the fields that describe Redis's radix tree. This store has no such tree, so
+	// derive the fields from the stream's length.
 	blocks := (d.Len() + redis.BlockEntries - 1) / redis.BlockEntries
 	replyField(c, "length").ReplyInteger(d.Len())
 	replyField(c, "radix-tree-keys").ReplyInteger(blocks)

@@ -73,8 +73,8 @@ func declareAwaitGroup() *execution.Operation {
 	o := redis.DeclareWait(kindAwaitGroup, "xreadgroup", canReadGroup, awaitGroup)
 	o.WaitClass = keyspace.GroupWaitClass
 	o.WaitGroup = func(command []byte) string {
-		a, _ := o.Decode(command) // this node has encoded it
-		// A group's name may be empty, which api.Wait.Group must not be.
+		a, _ := o.Decode(command) // cannot fail: this node has encoded the command
+		// Prepend ":", because a consumer group's name may be empty, but api.Wait.Group must not be.
 		return ":" + string(parseGroupRead(new(redis.Parser), a.(*AwaitGroup).Arguments).group)
 	}
 	o.Probe = func(names []string) ([]byte, func([]byte) bool) {
@@ -147,8 +147,8 @@ func probeGroups(x *Execution, _ *statemachine.Context, q ProbeGroups) Reply {
 	return Reply{}
 }
 
-// poller plans the successive requests of one XREADGROUP or XAUTOCLAIM, as described at the top of
-// this file.
+// poller plans the successive requests of one XREADGROUP or XAUTOCLAIM: first a Poll, then a write
+// if the command would change anything, and then an AwaitGroup if it must block.
 type poller struct {
 	write  *execution.Operation
 	words  Words

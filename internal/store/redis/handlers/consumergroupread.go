@@ -110,8 +110,9 @@ func xreadgroup(c *checked.Call, a [][]byte) {
 	}
 }
 
-// refreshMs is the idle time at which a poll refreshes its consumer, even if it delivers nothing.
-// So a consumer that polls may appear idle for this long.
+// refreshMs bounds how stale the last-seen time of a polling consumer can get. A poll that delivers
+// nothing updates that time only once it is refreshMs old. So a consumer that polls may appear idle
+// for this long.
 const refreshMs = 5000
 
 // delivery holds the state of one command that delivers entries to a consumer. It works on one
@@ -119,13 +120,13 @@ const refreshMs = 5000
 type delivery struct {
 	c        *checked.Call
 	consumer string
-	hasCount bool // the command has a COUNT, so it may take fewer entries
+	hasCount bool // the command has a COUNT, which lets it stop early at a limit
 	entries  int  // the number of entries delivered so far
 	full     bool // a limit is reached, so no further entry is delivered
 
 	g       checked.Group
 	changed bool // the group must be saved
-	seen    bool // the consumer must be created or refreshed
+	seen    bool // end must create the consumer, or update its last-seen time
 }
 
 func (d *delivery) begin(g checked.Group) {

@@ -66,7 +66,7 @@ var Commands = commandsOf(allRows)
 // row declares a command or a subcommand with a handler. The command's plan and its operation are
 // derived from the row.
 type row struct {
-	redis.Command // its Plan is nil; commandsOf sets it in a copy
+	redis.Command // Plan is nil here; commandsOf sets it in a copy of the Command
 	handler       checked.Handler
 
 	storesValue bool // the handler stores the argument at valueIndex
@@ -102,7 +102,8 @@ func (r *row) withValue(index int) *row {
 	return r
 }
 
-// polled makes connections begin a command with a Poll. waitMs is nil if the command never blocks.
+// polled makes connections try the command as a read (Poll) before they send it as a write. waitMs
+// is nil if the command never blocks.
 func (r *row) polled(waitMs func(*redis.Plan, [][]byte) int64) *row {
 	r.isPolled = true
 	r.waitMs = waitMs

@@ -36,7 +36,7 @@ var WordsOperations = redis.SinceVersion(api.HandlersSince, wordsOperation, read
 // its reply, each of which begins with a byte for its type: see elementWriters.
 type Words struct {
 	redis.NoFields
-	Prefix    string   // the prefix of the caller's token
+	Prefix    string   // the caller's token allows only names with this prefix
 	Command   string   // the name of the command's row
 	Arguments [][]byte // without the command's name
 
@@ -61,13 +61,14 @@ func (w *Words) Names() []string {
 	return nil
 }
 
-// DropGuard removes the prefix before a retry is compared with its original, because the retry may
-// use another token.
+// DropGuard clears the token's prefix before deduplication compares a retry with its original,
+// because the retry may use another token.
 func (w *Words) DropGuard() { w.Prefix = "" }
 
-// RowWriteOf returns the specific operation of an encoded write, where o is the operation of the
-// write's kind. If the write is a Words that names a writing row, the result is that row's
-// operation, which has the command's own name, version and flags. Otherwise the result is o.
+// RowWriteOf returns the operation that describes an encoded write. o is the operation that the
+// write's kind selects, and all writing commands with a handler share one kind. For such a command,
+// RowWriteOf returns the operation of the command's row, which has the command's own name, version
+// and flags. For any other write, it returns o.
 func RowWriteOf(o *execution.Operation, command []byte) *execution.Operation {
 	if o != wordsOperation {
 		return o

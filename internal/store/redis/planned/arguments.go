@@ -33,8 +33,9 @@ func failIf(p *redis.Plan, name []byte, wanted keyspace.Type, absent func(redis.
 	})
 }
 
-// checkTypesFirst is like failIf for several names. The reply is WRONGTYPE if one of the names
-// exists with a type that is not in wanted, and otherwise the plan's original error.
+// checkTypesFirst defers a plan's argument error until the types of several keys are known, as
+// failIf does for one key. The reply is WRONGTYPE if one of the names exists with a type that is
+// not in wanted, and otherwise the plan's original error.
 func checkTypesFirst(p *redis.Plan, names [][]byte, wanted ...keyspace.Type) {
 	invalid, ok := p.Err.(redis.ReplyError)
 	if !ok || len(names) > redis.MaxMembers {

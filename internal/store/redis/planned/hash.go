@@ -38,7 +38,7 @@ var hashCommands = []*redis.Command{
 var writeFound = orNull(redis.ReplyWriter.Bulk)
 
 // writeExists writes 1 if a member exists, and otherwise 0. element comes from a GetMembers without
-// values, so its length is that number.
+// values, which returns one byte for an existing member and no bytes for a missing one.
 func writeExists(w redis.ReplyWriter, element []byte) { w.Integer(int64(len(element))) }
 
 func formatMap(f *redis.Formatter) {

@@ -232,8 +232,8 @@ func planLRem(p *redis.Plan, a [][]byte) {
 		formatSize)
 }
 
-// fromEitherEnd splits n into an end of the list and an absolute count. A negative n counts from
-// the bottom, and any other from the top.
+// fromEitherEnd converts a signed count, as in LREM, to the end of the list to start from and an
+// unsigned count. A negative n starts from the bottom (Redis's right), and any other from the top.
 func fromEitherEnd(n int64) (keyspace.End, uint64) {
 	if n < 0 {
 		return keyspace.Bottom, -uint64(n)

@@ -82,7 +82,7 @@ func planZAdd(implied redis.AddOptions) redis.PlanFunc {
 			c.Scores = c.Scores.With(p.Score(a[i], "ERR value is not a valid float"))
 			p.StoredValue(a[i+1])
 			if i == 0 {
-				c.Members = a[1:2:2] // a single member reuses a, without an allocation
+				c.Members = a[1:2:2] // slice the arguments, so a single member needs no allocation
 			} else {
 				c.Members = append(c.Members, a[i+1])
 			}

@@ -107,8 +107,9 @@ func (t *timeOptions) take(a [][]byte, bare string) (taken int) {
 	return 0
 }
 
-// expiry returns the Expiry that the options specify. If the chosen option takes no argument, its
-// mode is the parameter bare. If no option was given, its mode is the parameter without.
+// expiry returns the Expiry that the options specify. The parameter bare is the mode to use for the
+// option that takes no argument (KEEPTTL or PERSIST). The parameter without is the mode to use if
+// no option was given.
 func (t *timeOptions) expiry(p *redis.Plan, bare, without redis.ExpiryMode) redis.Expiry {
 	switch {
 	case t.unit.ms > 0:

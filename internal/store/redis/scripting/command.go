@@ -34,8 +34,8 @@ type scriptCommand struct {
 	database        int  // the argument of SELECT
 }
 
-// maxKeptArguments bounds the number of arguments and replies whose buffers are kept for the next
-// command. Longer buffers are freed.
+// maxKeptArguments bounds the buffers that a script's next command reuses. A buffer with more
+// arguments or replies than this is freed.
 const maxKeptArguments = 256
 
 // execute plans and executes the command in the arguments of redis.call, and formats its reply into
@@ -128,7 +128,7 @@ func (c *scriptCommand) makePlan() error {
 	if err != nil {
 		return err
 	}
-	if !cmd.HasHandler { // a handler is charged for parsing when it runs
+	if !cmd.HasHandler { // a command with a handler is charged for parsing later, when it runs
 		cmd.ChargeParsing(c.arguments, c.state.Step)
 	}
 	p := &c.plan
@@ -182,7 +182,7 @@ func (c *scriptCommand) AbortsAtLimits() bool { return c.undoesRequest }
 // AddScriptStep adds a step if the cluster version and the token's role and prefix allow it.
 func (c *scriptCommand) AddScriptStep(step *redis.ScriptStep) error {
 	o := step.Operation
-	if !c.x.Rules.HasScriptOperation(o.MinVersion) { // a new option of an old command
+	if !c.x.Rules.HasScriptOperation(o.MinVersion) { // the option used needs a newer cluster version
 		return redis.ErrSyntax
 	}
 	if needs := step.Role; !c.access.Role.Includes(needs) {
@@ -197,7 +197,9 @@ func (c *scriptCommand) AddScriptStep(step *redis.ScriptStep) error {
 			}
 		}
 	}
-	if len(c.steps) >= rules.FreeOperations { // MGET holds a step and a savedReply for each key
+	// Charge for the memory of a long plan. MGET, for example, holds a step and a savedReply for each
+	// key.
+	if len(c.steps) >= rules.FreeOperations {
 		c.state.Alloc(c.x.Rules.OperationBytes)
 	}
 	c.steps = append(c.steps, step)
@@ -242,10 +244,12 @@ func (c *scriptCommand) executeStep(step *redis.ScriptStep, replyBytes int, repl
 	reply.Kind = execution.KindOf(step.Operation)
 }
 
-// limitOperation sets the limits of the next operation just above the script's remaining budget. So
-// an operation that stops early at these limits, such as a pop of many items, has also exceeded the
-// script's budget, and the script ends. limitOperation returns the size limit of the operation's
-// reply, and whether the script's remaining steps have lowered that limit.
+// limitOperation sets the limits of the script's next operation. It returns the size limit of the
+// operation's reply, and whether that limit was lowered because the script has few steps left.
+//
+// The limits lie just above the script's remaining budget. Some operations, such as a pop of many
+// items, stop early at a limit instead of failing. Such an operation has then also exceeded the
+// script's budget, so the script ends and never sees the partial result.
 func (c *scriptCommand) limitOperation(
 	step *redis.ScriptStep, replyBytes int,
 ) (replyLimit int, limitedBySteps bool) {
@@ -265,8 +269,9 @@ func (c *scriptCommand) limitOperation(
 	return replyLimit, limitedBySteps
 }
 
-// abortAtLimit ends the script if a step's reply reports a limit. limitedBySteps is the result
-// of limitOperation.
+// abortAtLimit ends the script if an operation's reply reports that it has reached a limit.
+// limitedBySteps, from limitOperation, is set if the script's remaining steps had lowered the size
+// limit of that reply.
 func (c *scriptCommand) abortAtLimit(reply *Reply, limitedBySteps bool) {
 	s := c.state
 	isLarge := reply.Code == execution.ResultsTooLarge

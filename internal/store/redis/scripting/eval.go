@@ -221,5 +221,5 @@ func flushScripts(x *Execution, _ *statemachine.Context, _ FlushScripts) Reply {
 // prefix may use them.
 type noNames struct{ redis.NoFields }
 
-// Names returns nothing.
+// Names returns no names, because the operation touches no object.
 func (noNames) Names() []string { return nil }

@@ -113,7 +113,8 @@ func planScriptLoad(p *redis.Plan, a [][]byte) {
 	}
 	digest := redis.DigestOf(a[2])
 	p.Fail(p.Cache.Load(digest, a[2]))
-	// The empty query only makes the gateway check that the cluster version has scripts.
+	// The script is in the node's cache, so nothing needs to be stored. Send an empty FindScripts
+	// anyway, so that the gateway checks that the cluster version supports scripts.
 	p.StepOf(findOperation, FindScripts{}, func(f *redis.Formatter) {
 		if !f.Failed(f.Next()) {
 			f.String(digest)

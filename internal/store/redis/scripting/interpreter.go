@@ -37,7 +37,8 @@ type scriptRun struct {
 	// requestBudget saves the request's budget while each command of the script runs with a separate
 	// budget.
 	requestBudget execution.Budget
-	// checkpoint is the data before the script's first write. It is nil until then, and in a trial.
+	// checkpoint is the state to roll back to, taken at the script's first write. It is nil until
+	// then. It stays nil in a trial (a first attempt with low limits), which the caller undoes.
 	checkpoint *keyspace.Checkpoint
 }
 
@@ -108,13 +109,15 @@ func (in *interpreter) begin(ctx *statemachine.Context, access redis.Access, rea
 	if x.Scripts.Nonce != 0 {
 		in.state.Seed = statemachine.Mix(in.state.Seed, x.Scripts.Nonce)
 	}
-	// A trial needs no garbage collection, because it is retried if it runs out of memory.
+	// A trial (a first attempt with low limits) needs no garbage collection: if it runs out of memory,
+	// the script is retried with the full limits.
 	in.state.Collects = in.undoesRequest && !x.Scripts.Trial
 }
 
-// interpretAndCharge calls interpret, and charges the request for the script's steps. Those steps
-// already include the work of the script's commands, so it then restores the request's other
-// counters, to avoid charging that work twice.
+// interpretAndCharge calls interpret, and charges the request for the script's steps. The script's
+// commands also add to the request's cost and budget counters, although the steps already include
+// their work. To avoid charging that work twice, interpretAndCharge restores those counters
+// afterwards.
 func (in *interpreter) interpretAndCharge(p *program, c *Eval) (limit error) {
 	x := in.x
 	requestCost := x.Cost
@@ -165,7 +168,8 @@ func (in *interpreter) release() {
 }
 
 // beforeWrite takes a checkpoint before the script's first write, so that the script can be undone.
-// A trial needs no checkpoint of its own, because its caller undoes it.
+// A trial (a first attempt with low limits) needs no checkpoint of its own, because its caller
+// undoes it.
 func (in *interpreter) beforeWrite() {
 	scripts := &in.x.Scripts
 	scripts.Changed = true

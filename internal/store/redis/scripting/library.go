@@ -110,8 +110,8 @@ func luaSHA1(s *lua.State) {
 	s.Push(s.NewString(redis.DigestOf([]byte(text))))
 }
 
-// luaLog implements redis.log. It only checks its arguments, because every node would log the
-// message, and again whenever it replays the entry.
+// luaLog implements redis.log. It checks its arguments, but logs nothing. Otherwise every node
+// would log the message, and would log it again whenever it replays the entry.
 func luaLog(s *lua.State) {
 	switch level, ok := integerArgument(s); {
 	case s.NumArgs() < 2:
@@ -133,7 +133,8 @@ func luaSetProtocol(s *lua.State) {
 	s.Host.(*interpreter).command.writer.resp3 = version == 3
 }
 
-// luaSetReplication only checks its argument: every write is replicated.
+// luaSetReplication implements redis.set_repl. It only checks its argument, because every write is
+// replicated.
 func luaSetReplication(s *lua.State) {
 	if flags, _ := integerArgument(s); s.NumArgs() != 1 {
 		raise(s, "ERR redis.set_repl() requires two arguments.")

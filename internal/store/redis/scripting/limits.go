@@ -11,14 +11,14 @@ import (
 // These limits and prices affect the result of applying an entry, so changing one needs a new
 // cluster version. internal/store/redis/prices.go has the prices of the commands.
 const (
-	// In a trial, a script may take trialSteps, and no further script starts once the request has
-	// used trialRequestSteps.
+	// A trial is the first attempt at a request, with low limits. In a trial, each script may take
+	// trialSteps, and no further script starts once the request has used trialRequestSteps.
 	trialSteps        = 150_000
 	trialRequestSteps = 4 * trialSteps
 
-	// Outside a trial, each script of a MULTI has ownSteps for itself. Beyond that, the scripts share
-	// the setting max_script_steps. No further script starts once the request has used requestFactor
-	// times the larger of that setting and its default.
+	// With the full limits, each script of a MULTI gets ownSteps. The steps that the scripts take
+	// beyond that count together against the setting max_script_steps. No further script starts once
+	// the request has used requestFactor times that setting, or times its default if that is larger.
 	ownSteps      = 20_000
 	requestFactor = 4
 
@@ -77,8 +77,9 @@ func limitsOfRun(x *Execution, ctx *statemachine.Context) lua.Cost {
 	return lua.Cost{Steps: steps, Bytes: int64(settings.MaxScriptBytes)}
 }
 
-// retryOrRefuse returns the reply to a script that has reached a limit. It marks a trial for a
-// retry with the full limits, and refuses any other run.
+// retryOrRefuse returns the reply to a script that has reached a limit. If the run was a trial (a
+// first attempt with low limits), it asks for a retry with the full limits. Otherwise it refuses
+// the script.
 func retryOrRefuse(x *Execution, ctx *statemachine.Context, limit error) Reply {
 	if x.Scripts.Trial {
 		x.Scripts.TrialExceeded = true

@@ -16,7 +16,7 @@ type stepReplies struct {
 	last    Reply
 	unread  int // the number of replies that Next has not returned yet
 
-	restored        Reply // an element of earlier, in the form that Next returns
+	restored        Reply // the savedReply that Next returned last, converted to a Reply
 	elementsCharged bool
 }
 
@@ -114,7 +114,8 @@ func (r *stepReplies) LogTime() uint64 { return r.interpreter.ctx.ReadTime }
 
 func (r *stepReplies) Calendar() uint64 { return r.interpreter.ctx.ReadCalendar }
 
-// Receivers returns 0: the effect of an entry cannot depend on the subscribers of a node.
+// Receivers returns 0 as the number of subscribers that a script's PUBLISH has reached. The real
+// number differs between nodes, and a script must give the same result on all of them.
 func (*stepReplies) Receivers() int { return 0 }
 
 func (*stepReplies) CursorOf(name string) uint64 {

@@ -2,8 +2,8 @@ package scripting
 
 import "github.com/drystone-store/drystone/internal/store/redis"
 
-// scriptRow is one interpreter's cached copy of a row of scriptTable, with the memory that the
-// command's first step reuses.
+// scriptRow is one interpreter's cached copy of a command from scriptTable. It also holds memory
+// that each call of the command reuses for its first operation.
 type scriptRow struct {
 	spelling string        // the command's name, as a script has spelled it
 	command  redis.Command // a copy, so that a lookup touches less memory

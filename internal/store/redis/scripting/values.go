@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// This file converts a script's arguments to Lua values, and its result to RESP.
+// This file converts a script's result to RESP, and has helpers that build Lua values.
 
 // maxReplyDepth bounds the nesting of a script's result, which may be cyclic.
 const maxReplyDepth = 1000
@@ -21,7 +21,8 @@ func newString(s *lua.State, b []byte) lua.Value {
 	return s.StringOf(b)
 }
 
-// newTaggedTable returns a table such as {ok = v}. Its tag names a RESP type that Lua lacks.
+// newTaggedTable returns the table {tag = v}, such as {ok = "OK"}. Scripts use such tables for the
+// RESP types that Lua lacks.
 func newTaggedTable(s *lua.State, tag string, v lua.Value) lua.Value {
 	t := s.NewTable(0, 1)
 	s.SetString(t, tag, v)
