@@ -2,11 +2,12 @@ package codec
 
 import "strings"
 
-// stringChunk is how much memory the short strings of a Strings share.
+// stringChunk is the size in bytes of a chunk, the block of memory that short strings share.
 const stringChunk = 1024
 
-// Strings makes short strings in shared chunks, so that few of them need an allocation. Each keeps
-// its chunk in memory: use strings.Clone on one that is stored for long. The zero value is ready.
+// Strings allocates short strings from shared chunks of memory, so that few of them need an
+// allocation of their own. Each string keeps its whole chunk in memory, so call strings.Clone on a
+// string that is stored for long. The zero value is ready to use.
 type Strings struct{ chunk strings.Builder }
 
 // Of returns string(b).
@@ -66,8 +67,8 @@ type Scratch struct {
 	values  [][]byte
 }
 
-// Decode is like the function Decode. Strings in fields come from a Strings, and lists of values
-// are valid until Release.
+// Decode is like the function Decode, but reuses memory. The decoded strings share chunks (see
+// Strings), and the decoded lists of values are valid only until Release.
 func (s *Scratch) Decode(b []byte, fields interface{ Record(*Record) }) error {
 	s.record.reads, s.record.scratch, s.record.from.rest = true, s, b
 	fields.Record(&s.record)

@@ -37,12 +37,12 @@ func (g *Group) HasCurrent() bool {
 	return found
 }
 
-// callMarked calls f with marker on its stack.
+// callMarked calls f. While f runs, the goroutine's stack contains the return address marker.
 //
 //go:noinline
 func callMarked(f func()) { f() }
 
-// marker is the return address in callMarked.
+// marker is the address in callMarked to which f returns. HasCurrent looks for it on the stack.
 var marker = func() uintptr {
 	var caller [1]uintptr
 	callMarked(func() { runtime.Callers(2, caller[:]) })

@@ -10,8 +10,9 @@ import (
 	"unicode/utf8"
 )
 
-// CheckStrings returns an error if v, whose JSON is text, has a string that is not UTF-8. Package
-// json replaces such bytes, so different strings would become equal.
+// CheckStrings returns an error if v contains a string that is not valid UTF-8. text is the JSON
+// encoding of v. Package json replaces invalid bytes with U+FFFD, so different strings would become
+// equal.
 func CheckStrings(text []byte, v any) error {
 	if !utf8.Valid(text) {
 		return errors.New("the output of a MarshalJSON method is not valid UTF-8")
@@ -35,7 +36,7 @@ func checkStrings(v reflect.Value) (err error) {
 		case json.Marshaler:
 			return nil
 		case encoding.TextMarshaler:
-			text, _ := own.MarshalText() // it succeeded when the value was marshalled
+			text, _ := own.MarshalText() // this call already succeeded when v was marshalled
 			v = reflect.ValueOf(string(text))
 		}
 	}
@@ -62,7 +63,8 @@ func checkStrings(v reflect.Value) (err error) {
 		}
 	case reflect.Struct:
 		for _, m := range membersOf(v.Type()) {
-			field, _ := v.FieldByIndexErr(m.field.Index) // the zero Value behind a nil embedded pointer
+			// A field behind a nil embedded pointer gives the zero Value, which check skips.
+			field, _ := v.FieldByIndexErr(m.field.Index)
 			check(field)
 		}
 	}

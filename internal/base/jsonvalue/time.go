@@ -25,7 +25,8 @@ func ParseTime(text string, defaultZone *time.Location) (_ time.Time, ok bool) {
 	switch {
 	case utc != "":
 		text += "Z"
-	case zoneHours != "" && clock != "": // 2030-01-31-09:00 is more likely a time than a zone
+	// An offset needs a time of day: in 2030-01-31-09:00, the 09:00 is more likely a time than a zone.
+	case zoneHours != "" && clock != "":
 		text += zoneHours + ":" + cmp.Or(zoneMinutes, "00")
 	case zoneHours == "" && defaultZone != nil:
 		layout = "2006-01-02T15:04:05"

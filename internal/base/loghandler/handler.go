@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// stallTimeout is how long a record waits for a program's handler.
+	// stallTimeout is how long Handle waits for the program's own handler to process a record.
 	stallTimeout = time.Second
 	// maxRecords limits the records that wait for a stalled handler. Further ones are dropped.
 	maxRecords = 1024
@@ -59,7 +59,7 @@ type recordQueue struct {
 
 	mu      sync.Mutex
 	calls   []func()
-	running bool // a goroutine is making the calls
+	running bool // a goroutine is executing the queued calls
 	stalled bool
 	dropped int
 }
@@ -92,7 +92,8 @@ func (q *recordQueue) run() {
 	}
 }
 
-// next removes and returns the next call. If there is none, it returns nil, and run must end.
+// next removes and returns the next queued call. If there is none, it returns nil, and the
+// goroutine that executes the calls must exit.
 func (q *recordQueue) next() func() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -10,16 +10,18 @@ import "hash/maphash"
 // that is found in one of them is the right one. If none is found, Seek searches the tree and fills
 // a slot.
 //
-// All forks of a map share one index, and only the newest fork uses it. A map resizes its index in
-// place, and does not switch to another one, because a page stores only one number: a rollback must
-// not return to an index that has lost track of that number.
+// All forks of a map share one index, and only the newest fork uses it. A page stores a single
+// number, its position in the field pages. So a map resizes its index in place instead of creating
+// a second index: that would renumber the pages, and a rollback to an older fork would find wrong
+// numbers for the first index.
 type index struct {
 	buckets []bucket
-	pages   []*page  // by page.number; 0 is not used
-	free    []uint32 // the numbers without a page
-	epoch   uint64   // of the newest fork
+	pages   []*page  // indexed by page.number; the number 0 is not used
+	free    []uint32 // page numbers that can be reused
+	epoch   uint64   // the epoch of the map's newest fork
 
-	// recent has the numbers of all pages whose epoch is above recentAfter, for a rollback.
+	// recent has the numbers of all pages whose epoch is above recentAfter. A rollback uses it to find
+	// the pages that it must drop.
 	recent      []uint32
 	recentAfter uint64
 }
@@ -43,7 +45,8 @@ const (
 	maxRecent      = 1024
 )
 
-// indexSeed differs between processes. It decides only which searches are fast.
+// indexSeed is the random seed for hashing keys. It differs between processes, which affects only
+// the speed of lookups and not their results.
 var indexSeed = maphash.MakeSeed()
 
 // fit resizes and empties the index, unless its size already suits the given number of keys.
@@ -84,7 +87,8 @@ func (x *index) find(k string, hash uint64) (*page, extent) {
 	return nil, extent{}
 }
 
-// add records the page of a key, in place of the oldest slot of its bucket.
+// add records that the key with the given hash is in page p. The new slot evicts the oldest slot of
+// the key's bucket.
 func (x *index) add(hash uint64, p *page) {
 	if !x.has(p) {
 		switch last := len(x.free) - 1; {
@@ -102,7 +106,7 @@ func (x *index) add(hash uint64, p *page) {
 	b[0] = p.number<<checkBits | uint32(hash&checkMask)
 }
 
-// has reports whether p is in the index, under its number. x may be nil.
+// has reports whether the index holds the page p at p.number. x may be nil.
 func (x *index) has(p *page) bool {
 	return x != nil && int(p.number) < len(x.pages) && x.pages[p.number] == p
 }
@@ -116,11 +120,12 @@ func (x *index) set(p *page) {
 	}
 }
 
-// resetRecent empties recent, which from now on lists the pages that are newer than epoch. The
-// index must not hold such a page yet.
+// resetRecent empties x.recent, which from now on lists the pages whose epoch is above the given
+// one. The index must not yet hold any page with such an epoch.
 func (x *index) resetRecent(epoch uint64) { x.recent, x.recentAfter = x.recent[:0], epoch }
 
-// replace gives the number of the page old to its copy p, so that the slots of its keys stay valid.
+// replace puts p, a copy of the page old, into the index under old's number. The slots that
+// referred to old then refer to p.
 func (x *index) replace(old, p *page) {
 	if x.has(old) {
 		p.number = old.number
@@ -136,8 +141,8 @@ func (x *index) remove(p *page) {
 }
 
 // fork records that the map with the given epoch is being forked. If that map is not the newest
-// fork, this is a rollback, and the index drops the pages of the abandoned forks. The pages that
-// remain, of that epoch or older, all belong to that map.
+// fork, the caller is rolling back to it. The index then drops the pages of the newer, abandoned
+// forks, so that it holds only pages of the map being forked.
 func (x *index) fork(epoch uint64) {
 	switch {
 	case epoch == x.epoch:

@@ -8,7 +8,7 @@ import "hash/maphash"
 // read the memory, and return a sum that the caller must store, or the compiler would remove the
 // reads.
 
-// MaxPrefetched is the number of keys that Packed.Prefetch takes at most.
+// MaxPrefetched is the maximum number of keys in one call of Packed.Prefetch.
 const MaxPrefetched = 32
 
 const cacheLineBytes = 64

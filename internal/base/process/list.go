@@ -10,7 +10,7 @@ import (
 type Instance struct {
 	Args []string // without the program's name
 
-	dir string // in /proc
+	dir string // the process's directory in /proc
 }
 
 // Instances returns the other processes that have this program's name and share its mount

@@ -14,9 +14,10 @@ const watchdogScript = `read group && ! read released && kill -s KILL -- "-$grou
 // StartWatched calls start, which starts a process group and returns its ID. Until release is
 // called, the group is killed if this process dies, even of SIGKILL.
 //
-// It is for systems whose kernel cannot kill a child when its parent dies. A small shell waits on a
-// pipe from this process, so the process group survives if that shell is killed first, or if this
-// process dies within start.
+// It is for systems whose kernel cannot kill a child when its parent dies. A small watchdog shell
+// reads a pipe from this process, and kills the process group when the pipe closes. The group
+// therefore survives if that shell is killed first, or if this process dies before start has
+// returned.
 func StartWatched(start func() (group int, err error)) (release func(), err error) {
 	pipe, err := startWatchdog()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // Limits of the protocol. A request beyond one of them is a ProtocolError.
 const (
-	MaxLineBytes  = 64 << 10  // the length of an inline command, or of a line with a length
+	MaxLineBytes  = 64 << 10  // for an inline command, or a header line such as "$12"
 	MaxBulkBytes  = 512 << 20 // the length that one argument may announce
 	MaxArrayCount = 1<<31 - 1 // the number of arguments that a command may announce
 )
@@ -56,18 +56,19 @@ func (e *DroppedError) Error() string { return e.Cause.Error() }
 // Reader parses the commands of a client. It does no I/O: call Next until it returns ErrNeedInput,
 // read into Space, and report the bytes to Received. It allocates only for bytes that have arrived.
 type Reader struct {
-	// Admit is called before a command takes more than FreeBytes, and again whenever it grows. An
-	// error drops the command. If Admit is nil, everything is admitted.
+	// Admit grants or refuses memory for a command. It is called before a command takes more than
+	// FreeBytes, and again whenever the command outgrows its grant. If it returns an error, the
+	// command is dropped. If Admit is nil, everything is admitted.
 	Admit func(Size) error
 	// Frugal limits the Reader to a few KiB, for a client that has not logged in.
 	Frugal bool
 
-	buffer []byte // the bytes from next on have not been parsed
+	buffer []byte // the input; buffer[next:] has not been parsed yet
 	next   int
 	filled bool // the last read has filled the buffer
 
 	step          step
-	searched      int   // how many bytes from next on are known to have no line ending
+	searched      int   // how many bytes of buffer[next:] are known to hold no line ending
 	argumentsLeft int64 // the array's unread arguments, including the current one
 	bulkLength    int   // the announced length of the current argument
 	bulkLeft      int   // how many bytes of the current argument have not been parsed
@@ -75,7 +76,7 @@ type Reader struct {
 	content   []byte        // the arguments, one after the other
 	ends      []uint32      // the offset in content at which each argument ends
 	arguments [][]byte      // the result of Next; the slices point into content or buffer
-	admitted  int           // up to this Size.Held, the command needs no call of Admit
+	admitted  int           // the bytes that the command may hold without a further call of Admit
 	dropped   *DroppedError // not nil while the rest of the command is skipped
 	headEnded bool          // dropped.Head is complete
 }
@@ -95,7 +96,7 @@ const (
 // Size is the memory of a command that is being read, in bytes.
 type Size struct {
 	Held     int // the memory that the command is about to take
-	Known    int // the least that it will take, judging by the lengths announced so far
+	Known    int // the command's minimum final size, judging by the lengths announced so far
 	Argument int // the announced length of the current argument
 }
 
@@ -118,7 +119,7 @@ func (r *Reader) Shrink() {
 	r.content, r.ends, r.arguments = nil, nil, nil
 }
 
-// limit returns the memory limit usual, or FrugalBytes if the Reader is Frugal.
+// limit returns FrugalBytes if r.Frugal is set, and otherwise its argument, the usual limit.
 func (r *Reader) limit(usual int) int {
 	if r.Frugal {
 		return FrugalBytes
@@ -149,7 +150,8 @@ func (r *Reader) Next() ([][]byte, error) {
 		case err != nil:
 			return nil, err
 		case r.dropped != nil:
-			if !r.headEnded { // endArgument added an element for an argument that never came
+			// Head ends with an empty element that endArgument has added for a further argument.
+			if !r.headEnded {
 				r.dropped.Head = r.dropped.Head[:len(r.dropped.Head)-1]
 			}
 			return nil, r.dropped
@@ -180,11 +182,11 @@ func (r *Reader) Space() []byte {
 	if len(rest) == size || r.filled && size < r.limit(maxBufferBytes) {
 		size *= 2
 	} else if len(rest) == 0 {
-		size = min(size, r.limit(maxBufferBytes)) // after a long line
+		size = min(size, r.limit(maxBufferBytes)) // shrink a buffer that a long line has enlarged
 	}
 	if size != cap(r.buffer) {
 		r.buffer = make([]byte, 0, size)
-		r.arguments = nil // they may point into the old buffer
+		r.arguments = nil // the arguments may point into the old buffer
 	}
 	r.buffer = append(r.buffer[:0], rest...)
 	r.next = 0
@@ -192,13 +194,14 @@ func (r *Reader) Space() []byte {
 	return r.buffer[len(rest):size]
 }
 
-// Received adds the first n bytes of the last Space to the input.
+// Received records that the caller has read n bytes of input into the slice that Space returned.
 func (r *Reader) Received(n int) {
 	r.buffer = r.buffer[:len(r.buffer)+n]
 	r.filled = len(r.buffer) == cap(r.buffer)
 }
 
-// line returns the next line without its ending. what names the line in an error.
+// line returns the next line without its ending. The parameter what describes the line in an error
+// message.
 func (r *Reader) line(what string) ([]byte, error) {
 	rest := r.buffer[r.next:]
 	found := bytes.IndexByte(rest[r.searched:], '\n')
@@ -279,9 +282,9 @@ func shortLength(b []byte, at int, kind byte) (length, end int) {
 
 func isLineEnd(b []byte, at int) bool { return at+1 < len(b) && b[at] == '\r' && b[at+1] == '\n' }
 
-// takeShortArray is the fast path for a whole command, and does not copy the arguments. All of them
-// must meet the conditions of takeShortBulk. For any other command it consumes nothing, and returns
-// false.
+// takeShortArray is the fast path that parses a whole command without copying its arguments. Every
+// argument must meet the conditions of takeShortBulk. Otherwise takeShortArray consumes nothing,
+// and returns false.
 func (r *Reader) takeShortArray() bool {
 	b := r.buffer
 	count, at := shortLength(b, r.next, '*')
@@ -362,9 +365,9 @@ func (r *Reader) readBulkEnding() error {
 	return nil
 }
 
-// keep appends a piece of an argument to the command, and calls Admit first if necessary. If the
-// command is dropped, only its head is kept. length is the size of the whole argument, and left is
-// the size of its remainder, including the piece.
+// keep appends a piece of an argument to the command, and calls Admit first if necessary. For a
+// dropped command, it keeps only the bytes that fit into DroppedError.Head. length is the size of
+// the whole argument, and left is the size of its remainder, including the piece.
 func (r *Reader) keep(piece []byte, left, length int) {
 	if r.dropped != nil {
 		r.keepHead(piece)
@@ -380,7 +383,8 @@ func (r *Reader) keep(piece []byte, left, length int) {
 			return
 		}
 		r.admitted = size.Held
-		// Growing by a quarter, as append does, would leave four times the command as garbage.
+		// At least double the capacity. append grows a large slice by only a quarter, so the discarded
+		// slices would add up to four times the command's size.
 		if more := size.Held - held; len(r.content)+more > cap(r.content) {
 			r.content = append(make([]byte, 0, len(r.content)+max(more, len(r.content))), r.content...)
 		}
@@ -399,7 +403,8 @@ func (r *Reader) endArgument() {
 	}
 }
 
-// drop frees what has been read of a command, except for its head.
+// drop marks the current command as dropped, and frees the arguments that have been read. It keeps
+// their first bytes in DroppedError.Head.
 func (r *Reader) drop(cause error) {
 	r.dropped = &DroppedError{Cause: cause, Head: [][]byte{nil}}
 	start := uint32(0)

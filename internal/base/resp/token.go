@@ -2,9 +2,10 @@ package resp
 
 import "bytes"
 
-// Token is a simple reply, or the head of an aggregate.
+// Token is one element of an encoded reply: a scalar such as a string or an integer, or the header
+// of an array, map or set.
 type Token struct {
-	Kind   byte   // its first byte
+	Kind   byte   // the token's first byte, which gives its RESP type
 	Number int64  // an integer, a length or a count; -1 for a null of RESP2
 	Text   []byte // the content of a string, or else the rest of the line
 }
@@ -38,7 +39,7 @@ func numberAt(encoded []byte, at int) (n int64, end int) {
 	return sign * n, at
 }
 
-// Convert adds replies that another Writer has encoded in RESP3.
+// Convert adds replies that another Writer has encoded in RESP3. If w uses RESP2, it converts them.
 func (w *Writer) Convert(encoded []byte) {
 	if w.RESP3 {
 		w.Raw(encoded)

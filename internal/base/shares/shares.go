@@ -12,43 +12,52 @@ package shares
 // Share is a fraction.
 type Share struct{ numerator, denominator int64 }
 
-// Of returns the fraction s of bytes.
+// Of returns this share of the given number of bytes.
 func (s Share) Of(bytes int64) int64 { return bytes / s.denominator * s.numerator }
 
 // Shares of the node's memory.
 var (
-	// The live heap.
-	StoreHeap   = Share{2, 3} // from here on, writes are refused
-	ServiceHeap = Share{1, 2} // the same for a service, whose snapshot may copy its state
-	TightHeap   = Share{1, 3} // from here on, frozen states must be short-lived
+	// Thresholds for the live heap.
+	StoreHeap   = Share{2, 3} // above this share, a store refuses writes
+	ServiceHeap = Share{1, 2} // lower for a service, whose snapshot may copy its state
+	TightHeap   = Share{1, 3} // above this, frozen copies of the state must be short-lived
 	// A node that is embedded in another program accepts writes, even if the shared heap is full,
 	// while its own data and log take less than EmbeddedNode.
 	EmbeddedNode = Share{1, 16}
 
-	// The state.
+	// Limits on the replicated state.
 	StoreData     = Share{1, 4} // the default of --max-data-bytes
-	ServiceData   = Share{1, 8} // the same for a service
+	ServiceData   = Share{1, 8} // the default of --max-data-bytes for a service
 	Deduplication = Share{1, 4} // the default of --max-requests-bytes
 	WatchHistory  = Share{1, 16}
 
-	// One Redis request.
+	// Limits on one Redis request.
 	Request    = Share{1, 16}  // the default of --max-script-bytes
 	RedisValue = Share{1, 256} // the default of --max-value-bytes with a Redis port
 
-	// The log.
-	Segment           = Share{1, 16} // the default of --segment-bytes: a start reads whole segments
-	TrailingLog       = Share{1, 64} // the default of --trailing-bytes
-	UnappliedLog      = Share{1, 16} // committed entries that wait for a follower's applier
-	LogSinceSnapshot  = Share{1, 16} // this much log makes the next snapshot due
-	LogDuringSnapshot = Share{1, 32} // how far a follower's log may outrun a snapshot in progress
-	WriteReserve      = Share{1, 32} // for small writes while a service cannot save its state
-	PostponedLog      = Share{1, 3}  // ends the postponement of a snapshot that got no bytes
-	RetainedLog       = Share{1, 6}  // for followers that catch up
+	// Limits on the Raft log.
 
-	// Clients.
+	// Segment gives the default of --segment-bytes. It depends on memory because a starting node reads
+	// whole segments.
+	Segment          = Share{1, 16}
+	TrailingLog      = Share{1, 64} // the default of --trailing-bytes
+	UnappliedLog     = Share{1, 16} // committed entries that wait for a follower's applier
+	LogSinceSnapshot = Share{1, 16} // this much log makes the next snapshot due
+	// LogDuringSnapshot bounds how far a follower's log may grow ahead of a snapshot that is being
+	// written, before the follower delays new entries.
+	LogDuringSnapshot = Share{1, 32}
+	// WriteReserve is the memory for the small writes that a service still accepts while it cannot
+	// save a snapshot.
+	WriteReserve = Share{1, 32}
+	// PostponedLog applies while snapshots are postponed because the program saved no bytes. Once the
+	// log since the last snapshot reaches this share, the next one can no longer be postponed.
+	PostponedLog = Share{1, 3}
+	RetainedLog  = Share{1, 6} // log that is kept for followers that are catching up
+
+	// Limits on clients.
 	Connections       = Share{1, 4}   // all connections, counted at a fixed size each
-	ConnectionBuffers = Share{1, 16}  // the connections' memory beyond that fixed size
-	AnonymousBuffers  = Share{1, 128} // the same for connections that have shown no token
+	ConnectionBuffers = Share{1, 16}  // the connections' buffers, beyond their fixed size
+	AnonymousBuffers  = Share{1, 128} // the buffers of connections that have presented no token
 	Inflight          = Share{1, 16}  // the default of --max-inflight-bytes
 )
 
@@ -57,20 +66,21 @@ var (
 // send one at the same time.
 func RequestRoom(memory, data int64) int64 { return (memory - 3*data) / 20 }
 
-// The defaults on a node with enough memory.
+// Upper bounds on the defaults that are derived from the shares Inflight, Request and RedisValue.
 const (
 	MaxDefaultInflight = 64 << 20
 	MaxDefaultRequest  = 256 << 20
 	MaxDefaultValue    = 8 << 20
 )
 
-// Separate pools, as shares of --max-inflight-bytes. A request holds its body while it is queued,
-// and a client decides how long it blocks or keeps a transaction open. In a common pool, blocked
-// pops could therefore shut out the push that wakes them.
+// Separate memory pools, each sized as a share of --max-inflight-bytes. They are separate because a
+// client decides how long it blocks or keeps a transaction open, and a request holds its body while
+// it is queued. With one common pool, blocked pops could use up the memory and shut out the push
+// that would wake them.
 var (
 	ByteBudget      = Share{1, 1} // large bodies and replies, watchers and subscribers
 	QueuedRequests  = Share{1, 1} // requests on their way through the log
-	BlockedRequests = Share{1, 1} // a share of QueuedRequests
+	BlockedRequests = Share{1, 1} // blocked requests, as a share of the QueuedRequests pool
 	RedisState      = Share{1, 1} // open transactions, and the names of blocked commands
 )
 
@@ -78,12 +88,14 @@ var (
 var (
 	Subscriptions  = Share{1, 4}
 	UnsentMessages = Share{1, 2}
-	// UnmatchedMessages comes on top of the budget, because the applier must not wait for the budget.
+	// UnmatchedMessages limits the published messages that have been applied, but not yet dispatched
+	// to subscribers. They do not count against the byte budget, because the applier must not wait for
+	// it.
 	UnmatchedMessages = Share{1, 1}
 )
 
-// SharedFrozenStates limits the frozen states that a node streams to clients. Each kind of use may
-// hold one state, and all kinds together may hold this many more. The limit is a count and not a
-// size, because the memory of a frozen state depends on how much the live state changes while it is
-// held.
+// SharedFrozenStates limits the frozen copies of the state that a node keeps for clients. Each use
+// (backup, export, large reply, long read-only script) may hold one copy, and all uses together may
+// hold this many more. The limit is a count and not a size, because the memory of a frozen copy
+// depends on how much the live state changes while the copy is held.
 const SharedFrozenStates = 3

@@ -11,8 +11,8 @@ func continuous() time.Duration { return read(unix.CLOCK_BOOTTIME) }
 
 func monotonic() time.Duration { return read(unix.CLOCK_MONOTONIC) }
 
-// read returns the time of a clock. If the system refuses the continuous clock, it returns 0, and
-// the meter measures no suspension.
+// read returns the time of a clock, or 0 if the system call fails. If that happens for the
+// continuous clock, the Meter measures no suspension.
 //
 // It makes a raw system call, because unix.ClockGettime would wake the runtime's monitor thread at
 // each tick of an idle node.

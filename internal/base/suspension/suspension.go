@@ -16,7 +16,7 @@ type Meter struct {
 	continuous, monotonic func() time.Duration
 
 	initial time.Duration // the difference between the clocks at the start
-	total   atomic.Int64  // the highest result so far
+	total   atomic.Int64  // the highest result of Total so far
 }
 
 // NewMeter returns a meter for the system's clocks. It measures 0 on systems other than Linux and
@@ -24,9 +24,9 @@ type Meter struct {
 func NewMeter() *Meter { return newMeter(continuous, monotonic) }
 
 func newMeter(continuous, monotonic func() time.Duration) *Meter {
-	// Time passes between the readings of the two clocks. Reading monotonic first here, and last in
-	// Total, makes initial too high and Total's difference too low. So a delay between the readings
-	// never counts as a suspension.
+	// Time passes between the readings of the two clocks, and that delay must not count as a
+	// suspension. So monotonic is read first here, which can only make initial too high. Total reads
+	// it last, which can only make its difference too low. Both errors lower the result.
 	before := monotonic()
 	return &Meter{continuous: continuous, monotonic: monotonic, initial: continuous() - before}
 }

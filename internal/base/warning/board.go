@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// relogAfter is how long a warning that follows from the node's state must have been absent to be
-// logged again. So a size that hovers around its threshold is logged once.
+// relogAfter is how long a derived warning (see Board.Merge) must have been absent before it is
+// logged again. This way, a warning about a size that hovers around its threshold is logged only
+// once.
 const relogAfter = 10 * time.Second
 
 // Board holds the warnings that the parts of one node have set, and logs all of the node's
@@ -66,9 +67,9 @@ func (b *Board) Clear(kind Kind, subject string) bool {
 	return raised
 }
 
-// Merge returns all warnings of the node. First come those in derived, which the caller has
-// computed from the node's present state, and then the board's own, ordered by kind and subject.
-// Merge logs the derived warnings that are new.
+// Merge returns all warnings of the node. The warnings in derived, which the caller has computed
+// from the node's present state, come first. The warnings that were raised with Set follow, ordered
+// by kind and subject. Merge logs the derived warnings that are new.
 func (b *Board) Merge(derived []Warning) []Warning {
 	if b == nil {
 		return derived
@@ -110,7 +111,7 @@ func (b *Board) appendOwn(all []Warning) []Warning {
 	return all
 }
 
-// Messages returns the messages of the board's own warnings.
+// Messages returns the messages of the warnings that were raised with Set.
 func (b *Board) Messages() (messages []string) {
 	for _, w := range b.appendOwn(nil) {
 		messages = append(messages, w.Message)

@@ -1,6 +1,6 @@
 package warning
 
-// Capacity.
+// Warnings about capacity.
 var (
 	DataNearQuota = declare("data_near_quota", advisory,
 		"The data takes 80 % of `max-data-bytes` or more. Remove data, or raise the "+
@@ -30,14 +30,14 @@ var (
 		"More than 1,000 queues match [`--queue-metrics`](#queues), and the others have no metrics")
 )
 
-// Settings.
+// Warnings about settings.
 var (
 	FlagIgnored = declare("flag_ignored", advisory,
 		"A flag of the node differs from a cluster setting, and has no effect. "+
 			"Run `drystone settings set`, or remove the flag")
 )
 
-// The data directory.
+// Warnings about the data directory.
 var (
 	DirectoryDamaged = declare("directory_damaged", urgent,
 		"The daily check found a file damaged or unreadable, and could not "+
@@ -47,7 +47,7 @@ var (
 			"[deleted or replaced](lost-nodes.md#deleted-files). Back up before any restart")
 )
 
-// Members.
+// Warnings about the cluster's members.
 var (
 	NodeAlone = declare("node_alone", urgent,
 		"The node is its cluster's only member, although `--cluster` lists other nodes. "+
@@ -75,14 +75,14 @@ var (
 		"Another member has the node's [name](lost-nodes.md#names), or the cluster version is below 7")
 )
 
-// Clocks.
+// Warnings about clocks.
 var (
 	ClockSkew = declare("clock_skew", advisory,
 		"A member's wall clock is more than 2 s from "+
 			"[the cluster's](../reference/data-model.md#the-wall-clock). Check NTP")
 )
 
-// Backups.
+// Warnings about backups.
 var (
 	BackupFailing = declare("backup_failing", advisory,
 		"The [continuous backup](backup.md#continuous-backup) cannot write or delete its files")
@@ -98,7 +98,7 @@ var (
 			"correct `--backup-to`")
 )
 
-// Tokens and certificates.
+// Warnings about tokens and certificates.
 var (
 	AllowPlain = declare("allow_plain", advisory,
 		"The node runs with `--allow-plain`. [Finish the move](tls.md#move-a-running-cluster-to-tls)")
@@ -126,7 +126,7 @@ var (
 		"A CA of `--client-ca` is also trusted for peers, so a client can act as a node")
 )
 
-// Upgrades.
+// Warnings about upgrades.
 var (
 	UpgradesHeld = declare("upgrades_held", advisory,
 		"The node runs with `--hold-upgrades`. [Finish the upgrade](cluster.md#upgrade), or roll it back")
@@ -134,7 +134,7 @@ var (
 		"`--hold-upgrades` has no effect, because the cluster version has already risen")
 )
 
-// Services.
+// Warnings about services.
 var (
 	UpgradePanicked = declare("upgrade_panicked", urgent,
 		"A service's [upgrade function](../guides/service-upgrades.md) panicked, and was rolled back")

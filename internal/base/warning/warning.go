@@ -13,7 +13,8 @@ package warning
 
 import "slices"
 
-// Kind names a kind of warning. It is the label of the gauge, so a released name never changes.
+// Kind names a kind of warning. It is a label value of the metric drystone_warning, so a name must
+// not change once it has been released.
 type Kind string
 
 // Warning is one current problem.

@@ -19,8 +19,8 @@ func isControl(r rune) bool {
 func Printable(s string) bool { return utf8.ValidString(s) && !strings.ContainsFunc(s, isControl) }
 
 // Escape returns s in a form that a terminal can show. A control character other than newline and
-// tab becomes \uXXXX, and a byte that is not UTF-8 becomes \xXX. If s is JSON, the result has the
-// same meaning.
+// tab becomes \uXXXX, and a byte that is not UTF-8 becomes \xXX. JSON keeps its meaning, unless it
+// uses a carriage return as white space.
 func Escape(s string) string {
 	var out strings.Builder
 	copied := 0
@@ -48,7 +48,7 @@ func IsPlain(s string) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
 			strings.ContainsRune("-_./:,=@%+", r))
 	}
-	// zsh expands =ls, and fish %self.
+	// A leading = or % needs quotes, because zsh expands =ls and fish expands %self.
 	return s != "" && s[0] != '=' && s[0] != '%' && !strings.ContainsFunc(s, special)
 }
 
@@ -85,7 +85,8 @@ func Shell(s string) string {
 			}
 		case char == "'", char == `\` && (s == "" || s[0] < '"' || s[0] > '~' || s[0] == '\'' ||
 			s[0] == '\\'):
-			// Within single quotes, fish takes a backslash before a quote or a backslash as an escape.
+			// Write the character outside the quotes, because fish treats \' and \\ as escapes even within
+			// single quotes.
 			write("", `\`+char)
 		default:
 			write("'", char)
@@ -95,7 +96,8 @@ func Shell(s string) string {
 	return out.String()
 }
 
-// ShellPath is Shell for a path, which must not be taken for a flag.
+// ShellPath is like Shell, but puts "./" before a path that begins with "-", so that a program does
+// not take it for a flag.
 func ShellPath(path string) string {
 	if strings.HasPrefix(path, "-") {
 		path = "./" + path

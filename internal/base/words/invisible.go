@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// The dashboard has the same rules in text.js.
+// The dashboard's text.js has the same rules for invisible characters as this file.
 
 // regionFlag matches the emoji of a region, such as Scotland, which is spelled with tag characters.
 var regionFlag = regexp.MustCompile(`^\x{1f3f4}[\x{e0030}-\x{e007a}]{3,6}\x{e007f}`)
@@ -30,9 +30,9 @@ func isShaped(r rune) bool { return r >= 0x600 && r <= 0x18af && !isInvisible(r)
 
 func isEmoji(r rune) bool { return r >= 0x2190 && r <= 0x2bff || r >= 0x1f000 && r <= 0x1faff }
 
-// isSpelling reports whether the invisible character r is a normal part of the spelling between the
-// characters before and after, such as a joiner within an emoji. The start and the end of the text
-// count as spaces.
+// isSpelling reports whether the invisible character r is a normal part of the spelling, such as a
+// joiner within an emoji. before and after are the neighbours of r. At the start or the end of the
+// text, the missing neighbour is a space.
 func isSpelling(before, r, after rune) bool {
 	const keycap, emojiStyle, ideographicSpace = '\u20e3', '\ufe0f', '\u3000'
 	isGlyph := func(r rune) bool { return r > ' ' && !isInvisible(r) }

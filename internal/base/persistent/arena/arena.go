@@ -10,17 +10,18 @@ import (
 // pageValues is how many values of an Arena share a page, which is copied as a whole.
 const pageValues = 64
 
-// Arena holds values under numbers that it assigns, and reuses. Replacing a value touches much less
-// memory than in a B-tree with as many keys. The zero Arena is empty and ready.
+// Arena stores each value under a number that it assigns. It reuses the numbers of removed values.
+// Replacing a value touches much less memory than in a B-tree with as many keys. The zero Arena is
+// empty and ready to use.
 type Arena[V any] struct {
-	pages btree.Map[int, *page[V]] // by number / pageValues
+	pages btree.Map[int, *page[V]] // the key is a value's number / pageValues
 	next  int                      // the lowest number that was never used
 	free  deque.Deque[int]         // the numbers of removed values
 	epoch uint64
 }
 
 type page[V any] struct {
-	epoch  uint64 // the epoch of the arena that may change the page in place
+	epoch  uint64 // only the arena with this epoch may change the page; others copy it first
 	values [pageValues]V
 }
 

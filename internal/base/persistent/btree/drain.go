@@ -5,8 +5,9 @@ import (
 	"iter"
 )
 
-// Drain is like All, but empties m, and holds no reference to the nodes that it has passed. So a
-// frozen map frees its memory while it is read. The nodes do not change, because forks share them.
+// Drain is like All, but empties m, and drops its reference to each node once it has passed that
+// node. So Go can free the memory of a frozen map while the map is being read. Drain does not
+// change the nodes themselves, because other forks may share them.
 func Drain[K cmp.Ordered, V any](m *Map[K, V]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		root := m.root
@@ -21,7 +22,8 @@ func drain[K cmp.Ordered, V any](n *node[K, V], yield func(K, V) bool) bool {
 	}
 	var kids [maxKeys + 1]*node[K, V]
 	copy(kids[:], n.kids)
-	keys, values := n.keys, n.values // n must not be used below: it refers to all its kids
+	// Do not use n after this line: it would keep all its children in memory.
+	keys, values := n.keys, n.values
 	for i := range len(keys) + 1 {
 		kid := kids[i]
 		kids[i] = nil

@@ -2,10 +2,11 @@ package deque
 
 import "github.com/drystone-store/drystone/internal/base/persistent/btree"
 
-// Cursor caches a chunk or an end of one deque, so that a run of neighbouring items needs only one
-// search. It is valid until the next push, pop or fork, and may miss the writes of other cursors.
+// Cursor caches the part of a deque that was accessed last, which is a middle chunk or one of the
+// two ends. Accessing neighbouring items then needs only one search. A Cursor is valid until the
+// deque's next push, pop or fork, and may not see changes that are made through other cursors.
 type Cursor[T any] struct {
-	Writes bool // the items may be changed, so each chunk is copied first
+	Writes bool // the caller may change items, so Item copies a shared part first
 
 	items []T
 	// first is the index in the deque of items[0]. slope is 1, or -1 if items is in reverse order.
