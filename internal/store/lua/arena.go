@@ -11,9 +11,9 @@ const maxKeptArenaBytes = 16 << 10
 // only once keeps none.
 type arena[T any] struct {
 	kept   []T
-	items  []T  // the block in use: first kept, and then a batch from the heap
-	used   int  // how many of items are taken
-	others int  // how many objects the run has taken outside items
+	items  []T  // the block that objects are taken from: kept, or later a batch from the heap
+	used   int  // how many elements of items are taken
+	others int  // how many objects the run has taken from anywhere but the current block
 	single bool // each object is allocated alone; see arenas.bypass
 }
 
@@ -56,7 +56,8 @@ func (a *arena[T]) doubled(items []T) []T {
 }
 
 // reset zeroes the kept memory for the next run. If grow is set and the run's objects did not fit,
-// it enlarges that memory, up to maxKeptArenaBytes.
+// it enlarges that memory, up to maxKeptArenaBytes. It does not do so after a run that bypassed the
+// arena.
 func (a *arena[T]) reset(grow bool) {
 	taken := a.used + a.others
 	clear(a.kept[:min(taken, len(a.kept))])
@@ -94,7 +95,8 @@ func (a *arenas) reset() {
 }
 
 // bypass makes the rest of the run allocate each object separately, so that Go can free it. In an
-// arena or a batch, a dead object would stay in memory with everything that it refers to.
+// arena or a batch, a dead object would stay in memory with everything that it refers to. Buckets
+// and bytes hold no references, and still use their arenas.
 func (a *arenas) bypass() {
 	a.functions.bypass()
 	a.upvalues.bypass()
@@ -108,7 +110,8 @@ func (a *arenas) bypass() {
 // run's limit.
 func (s *State) Buffer(n int) []byte { return s.bytes.take(n) }
 
-// String is like the function String, but faster, and its result is valid only during this run.
+// String returns text as a value that is valid only during this run. It is faster than the
+// package's function String.
 func (s *State) String(text string) Value {
 	box := s.boxes.one()
 	box.text, box.mark = text, newMark

@@ -22,7 +22,7 @@ func (s *State) Arg(i int) Value {
 	return Nil
 }
 
-// Push adds results of the running Go function, at a step each.
+// Push adds values to the results of the running Go function, and counts one step for each.
 func (s *State) Push(values ...Value) {
 	s.Step(len(values))
 	s.hold(len(values) * slotBytes)
@@ -104,7 +104,7 @@ func (s *State) CheckNumber(i int) float64 {
 // CheckInt64 is like CheckNumber, but truncates the number with portable.Int64.
 func (s *State) CheckInt64(i int) int64 { return portable.Int64(s.CheckNumber(i)) }
 
-// CheckInt returns the low 32 bits of CheckInt64, with their sign.
+// CheckInt is like CheckInt64, but keeps only the low 32 bits, as a signed integer.
 func (s *State) CheckInt(i int) int { return int(int32(s.CheckInt64(i))) }
 
 // OptInt is like CheckInt, but returns fallback for a nil or missing argument.

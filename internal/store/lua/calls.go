@@ -1,7 +1,7 @@
 package lua
 
 const (
-	maxFrames = 20000 // in one coroutine
+	maxFrames = 20000 // calls in progress in one coroutine
 	maxDepth  = 200   // nested calls from Go, which use the Go stack
 )
 
@@ -10,32 +10,34 @@ const (
 type thread struct {
 	stack  []Value // stack slots that no frame uses hold stale values
 	frames []frame
-	top    int // the end of a Go function's results so far, or of the last call's results
+	top    int // the stack index after a Go function's results so far, or the last call's results
 	held   int // the bytes of stack that are charged to the current frames
-	peak   int // the highest held so far; the run has already paid for it
+	peak   int // the highest value of held so far, which the run has already paid for
 
 	status status
-	mark   uint32  // see census
+	mark   uint32  // set by the last census that counted this thread
 	caller *thread // the thread that resumed this one, while this one runs
-	// resumeDepth is State.depth while the coroutine's own code runs. The coroutine cannot yield at a
-	// greater depth.
+	// resumeDepth is the value of State.depth when the coroutine was resumed. A greater depth means
+	// that a nested call from Go is in progress, and the coroutine cannot yield across such a call.
 	resumeDepth int
 }
 
-// frame is a call in progress. Positions are indexes of the stack, which moves when it grows.
+// frame is a call in progress. It holds stack indexes instead of pointers, because the stack is
+// reallocated when it grows.
 type frame struct {
 	closure *function // nil for a Go function
 	pc      int       // the next instruction
-	base    int       // register 0, or a Go function's first argument
+	base    int       // the stack index of register 0, or of a Go function's first argument
 	// args is the number of a Go function's arguments. For a Lua function it is the number of values
 	// in "...", which lie just below base.
 	args       int
-	results    int // where the results go
-	wanted     int // how many results, or allValues
+	results    int // the stack index at which the results are stored
+	wanted     int // the number of results that the caller wants, or allValues
 	heldBefore int
 	tailCalls  int // how many frames this one has replaced by tail calls
-	// began is State.allocated at the start of a Go function, or the constant transparent. A census
-	// counts all bytes allocated since then as reachable (census.go).
+	// began is the result of State.allocated when this Go function started. A census cannot see the
+	// function's variables, so it counts all bytes allocated since then as reachable (census.go). The
+	// constant transparent turns that off for this frame.
 	began int64
 }
 
@@ -63,7 +65,8 @@ func (s *State) hold(n int) {
 
 func (s *State) raisePeak() {
 	if n := s.held - s.peak; int64(n) > s.left.Bytes {
-		// Unlike Alloc, skip dropStale: the arguments of a new call may lie above all frames.
+		// Take a census. Unlike Alloc, do not call dropStale first: it clears the stack above the running
+		// function, where the arguments of a new call may lie.
 		s.collect(n)
 	}
 	s.Alloc(s.held - s.peak)
@@ -73,7 +76,7 @@ func (s *State) raisePeak() {
 // Call calls f and returns its first result, or nil if it has none.
 func (s *State) Call(f Value, args ...Value) Value {
 	top, at := s.top, s.top
-	if caller := s.frame(); caller.closure != nil { // f is a metamethod
+	if caller := s.frame(); caller.closure != nil { // a Lua function is running, so f is a metamethod
 		at = caller.base + caller.closure.proto.registers
 	}
 	s.reserve(at + 1 + len(args))
@@ -84,8 +87,8 @@ func (s *State) Call(f Value, args ...Value) Value {
 	return s.stack[at]
 }
 
-// call runs the function in s.stack[at] until it returns. Its args arguments follow it on the
-// stack, and wanted is the number of results, or allValues.
+// call runs the function in s.stack[at] until it returns. args is the number of arguments, which
+// follow the function on the stack. wanted is the number of results, or allValues.
 func (s *State) call(at, args, wanted int) {
 	if s.depth >= maxDepth {
 		s.fail("C stack overflow")
@@ -176,7 +179,8 @@ func (s *State) replace(closure *function, at, args int) {
 	s.frame().tailCalls = old.tailCalls + 1
 }
 
-// leave ends the current frame, whose n results begin at first.
+// leave ends the current frame, and passes its results to the caller. The n results begin at the
+// stack index first.
 func (t *thread) leave(first, n int) {
 	f := t.frame()
 	if n == 1 && f.wanted == 1 {
@@ -187,8 +191,8 @@ func (t *thread) leave(first, n int) {
 	t.frames, t.held = t.frames[:len(t.frames)-1], f.heldBefore
 }
 
-// move copies n values within the stack, cut or padded with nils to the wanted count, and sets top
-// to their end. If the ranges overlap, to must not be above from.
+// move copies n values from stack[from:] to stack[to:], and sets top to their end. It drops values
+// or adds nils to reach the count wanted. If the ranges overlap, it requires to <= from.
 func (t *thread) move(to, wanted, from, n int) {
 	if wanted == allValues {
 		wanted = n
@@ -204,8 +208,8 @@ func (t *thread) move(to, wanted, from, n int) {
 	t.top = to + wanted
 }
 
-// count returns the number of values that an instruction's field stands for. For allValues, these
-// are the values from the stack position first up to top.
+// count returns the number of values that field, a count in an instruction, stands for. If field is
+// allValues, that is the number of values from the stack index first up to t.top.
 func (t *thread) count(field int32, first int) int {
 	if field == allValues {
 		return t.top - first

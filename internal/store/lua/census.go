@@ -7,17 +7,21 @@ import (
 
 // Go's collector frees a run's garbage, but at times that differ between nodes. So when a run
 // reaches its limit on bytes, a census adds up the values that the run can still reach, and that
-// sum becomes the run's memory usage. The sum decides what a log entry does, so its rules are a
-// format.
+// sum becomes the run's memory usage. The sum decides what a log entry does, so the rules below may
+// change only with the cluster version.
 //
 // A census cannot see the variables of a Go function. So it treats as reachable all bytes that were
-// allocated since the outermost Go function in progress began. It ignores a transparent Go
-// function, which holds no values outside the Lua stack (see State.TryCall).
+// allocated since the outermost Go function in progress began. A Go function that holds no values
+// outside the Lua stack can exempt itself by becoming "transparent" (see State.TryCall).
 //
 // There is no census before cluster version 6. There is none in a trial (a first attempt with low
-// limits) either, because a trial that runs out of memory is retried. A census copies each string
-// that it sees for the first time, at one step for each 16 bytes. Without the copy, a short
-// substring could keep the whole original string in memory. A census counts these bytes:
+// limits) either, because a trial that runs out of memory is retried.
+//
+// A census copies each of the run's own strings that it sees for the first time, at one step for
+// each 16 bytes. Without the copy, a short substring could keep the whole original string in
+// memory.
+//
+// A census counts these bytes:
 //
 //   - Everything that is reachable from the stacks, from KEYS and ARGV, or from a value that
 //     tostring has numbered, at the sizes in meter.go. A substring counts with its own length, and
@@ -37,14 +41,16 @@ import (
 const (
 	censusSteps = 100
 	objectSteps = 8 // for each string, table, closure and coroutine; each reference takes one more
-	// A census must leave this fraction of the limit free, or the next one would follow at once.
+	// A census must leave 1/minFreeDivisor of the memory limit free, or else the run ends with
+	// ErrBytes. With less free memory, the next census would follow at once.
 	minFreeDivisor = 16
 
-	transparent = math.MaxInt64 // see frame.began
-	newMark     = 1             // the mark of a string that no census has seen
+	transparent = math.MaxInt64 // the frame.began of a Go function that a census ignores
+	newMark     = 1             // the mark of a run's own string that no census has seen
 )
 
-// Cache is a State.Library with memory that a census can free.
+// Cache is an optional interface of State.Library. A census calls DropCache to free the memory that
+// the libraries have cached.
 type Cache interface{ DropCache() }
 
 // census is one count of the reachable values. No result depends on the order of the visits.
@@ -53,7 +59,7 @@ type census struct {
 	mark    uint32 // the mark that this census sets on the objects that it counts
 	bytes   int64
 	pending []any        // the objects whose references are not yet visited
-	strings []*stringBox // strings to copy, as they may share memory with dead strings
+	strings []*stringBox // strings to copy, as each may be a part of a larger dead string
 }
 
 // allocated returns all bytes that the run has counted, including the freed ones.
@@ -75,7 +81,8 @@ func (s *State) collect(n int) {
 // dropStale clears the stack slots that finished calls have left above the running function, so
 // that a census does not count their values.
 func (s *State) dropStale() {
-	if len(s.frames) == 0 || s.frame().base == 0 { // Run's body may still use a result on the stack
+	// In the frame of Run's body, clear nothing: the body may still use the result of a finished call.
+	if len(s.frames) == 0 || s.frame().base == 0 {
 		return
 	}
 	end := s.top
@@ -101,8 +108,8 @@ func (s *State) takeCensus() *census {
 	for _, i := range s.changed {
 		c.visit(s.globals.entries[i].value.ref)
 	}
-	// Any order will do: the bytes and steps are sums over all reachable objects, and a run that
-	// exceeds its steps ends with none left.
+	// Any order will do: the bytes and steps that a census counts are sums over all reachable objects.
+	// If the census exceeds the limit on steps, the run ends with no steps left, whatever the order.
 	for ref := range s.identities {
 		c.visit(ref)
 	}

@@ -12,7 +12,8 @@ func (s *State) newClosure(p *prototype, registers []Value, outer *function) Val
 	return Value{ref: closure}
 }
 
-// capture sets upvalues to the cells that captures names; see prototype.captures.
+// capture fills in the upvalues of a new closure. captures gives the origin of each upvalue's cell:
+// one of registers, or an upvalue of outer (see prototype.captures).
 func capture(upvalues []*Value, captures []int16, registers []Value, outer *function) {
 	for i, from := range captures {
 		if from < 0 {
@@ -23,12 +24,12 @@ func capture(upvalues []*Value, captures []int16, registers []Value, outer *func
 	}
 }
 
-// closureGroup describes consecutive "local function" statements. Job libraries begin a script with
-// dozens of them, so the interpreter counts and allocates their closures together. Each statement
-// also keeps its own instruction, as a fallback for when tryClosures returns false.
+// closureGroup describes consecutive "local function" statements. The scripts of job-queue
+// libraries begin with dozens of them, so the interpreter counts and allocates their closures
+// together. Each statement also keeps its own instruction, which runs if tryClosures returns false.
 type closureGroup struct {
 	members  []groupMember
-	captures []int16 // of all members, in order
+	captures []int16 // the prototype.captures of all members, concatenated
 	cost     Cost    // the total cost of the members' instructions
 }
 

@@ -5,7 +5,7 @@ type status uint8
 const (
 	running status = iota
 	suspended
-	normal // it has resumed another coroutine
+	normal // the coroutine has resumed another one, and waits for it
 	dead
 )
 

@@ -11,7 +11,7 @@ import (
 type Error struct {
 	Value  Value
 	Source string // the chunk name of the innermost Lua function, such as "@user_script"
-	Line   int    // in that function; 0 if no Lua function was running
+	Line   int    // the line in the innermost Lua function; 0 if none was running
 }
 
 // Error returns the value if it is a string or a number, and otherwise names its type.
@@ -45,10 +45,12 @@ func (s *State) Raise(v Value) {
 	panic(e)
 }
 
-// Errorf raises a message that begins with the position of the running Go function's caller.
+// Errorf raises a Lua error with a formatted message. The message begins with the source position
+// of the Lua code that called the running Go function.
 func (s *State) Errorf(format string, args ...any) { s.raiseAt(1, fmt.Sprintf(format, args...)) }
 
-// fail raises a message that begins with the current position, if a Lua function is running.
+// fail raises a Lua error. If a Lua function is running, the message begins with its source
+// position.
 func (s *State) fail(message string) { s.raiseAt(0, message) }
 
 func (s *State) raiseAt(level int, message string) {
@@ -78,8 +80,8 @@ func (s *State) position(level int) string {
 func (s *State) Try(body func()) (caught *Error) {
 	frames, top, held, depth := len(s.frames), s.top, s.held, s.depth
 	defer func() {
-		// Recover only Lua errors. Recovering an abort and panicking again in each nested Try would take
-		// quadratic time.
+		// Recover only Lua errors, and let an abort pass. If each nested Try recovered an abort and
+		// panicked again, unwinding would take quadratic time.
 		if !s.raising {
 			return
 		}
@@ -95,9 +97,9 @@ func (s *State) Try(body func()) (caught *Error) {
 	return nil
 }
 
-// TryCall is like Try, but marks the running Go function as transparent while body runs, so that a
-// census can free the garbage of the functions that body calls. The Go function must hold no values
-// outside the Lua stack during that time.
+// TryCall is like Try, but declares that the running Go function holds no values outside the Lua
+// stack while body runs (it is "transparent"). A census can then free the garbage of the functions
+// that body calls.
 func (s *State) TryCall(body func()) *Error {
 	s.frame().began = transparent
 	err := s.Try(body)

@@ -15,7 +15,7 @@ const (
 
 type token struct {
 	kind   string
-	raw    string // as in the source
+	raw    string // the token as it is spelled in the source
 	text   string // a string's content, with its escapes resolved
 	number float64
 }
@@ -26,13 +26,13 @@ type syntaxError struct {
 	message string
 }
 
-// lexer splits source into tokens. A copy of it can look ahead.
+// lexer splits source into tokens. To look ahead, the parser advances a copy of the lexer.
 type lexer struct {
 	source   string
 	offset   int
 	token    token
-	line     int32 // where the current token ends
-	lastLine int32 // where the previous token ends
+	line     int32 // the line on which the current token ends
+	lastLine int32 // the line on which the previous token ends
 }
 
 func (l *lexer) failNear(message, near string) {
@@ -203,7 +203,7 @@ func (l *lexer) longText(level int, noun string) string {
 
 func (l *lexer) quoted() string {
 	quote := l.take()
-	text := append(make([]byte, 0, 64), quote) // error messages show the quote
+	text := append(make([]byte, 0, 64), quote) // error messages include the opening quote
 	for {
 		if l.atEnd() {
 			l.failNear("unfinished string", endToken)

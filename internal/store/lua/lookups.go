@@ -1,9 +1,9 @@
 package lua
 
 // lookupCache stores the positions at which the string constants of scripts were found in frozen
-// tables. Most searches are of this kind, such as the two in "redis.call". Neither a constant nor a
-// frozen table's keys can change, so a result stays valid for all later runs. The cache does not
-// affect the steps or bytes that a run counts.
+// tables. Most table searches are of this kind: "redis.call" looks up "redis" in the globals, and
+// then "call" in that table. Neither a constant nor a frozen table's keys can change, so a result
+// stays valid for all later runs. The cache does not affect the steps or bytes that a run counts.
 type lookupCache [128]lookup
 
 type lookup struct {

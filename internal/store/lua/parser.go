@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// Limits on a source. They bound the Go stack, and keep compilation linear.
+// Limits on a script's source. They bound the depth of the Go stack, and keep the time of
+// compilation linear in the source's length.
 const (
-	maxNesting  = 198  // blocks and operands within each other
-	maxHeight   = 2000 // the height of an expression's tree; a+b+c raises it without nesting
+	maxNesting  = 198  // the depth of nested blocks and operands
+	maxHeight   = 2000 // the height of an expression's tree, which also grows along a+b+c
 	maxLocals   = 200
 	maxUpvalues = 60
 )
@@ -18,7 +19,7 @@ type parser struct {
 	lexer
 	function  *functionSyntax
 	visible   map[string]*variable
-	constants map[string]Value // see stringConstant
+	constants map[string]Value // one shared value for each distinct string; see stringConstant
 	nesting   int
 	steps     int32 // the steps of the current statement so far
 }
@@ -82,7 +83,8 @@ func (p *parser) failLimit(f *functionSyntax, limit int, noun string) {
 	panic(syntaxError{p.line, fmt.Sprintf("%s has more than %d %s", subject, limit, noun)})
 }
 
-// addVariable adds a new variable to a list that is not in scope yet.
+// addVariable appends a new local variable to list. The variables in list come into scope later,
+// with declare.
 func (p *parser) addVariable(list []*variable, name string) []*variable {
 	if len(p.function.scope)+len(list) >= maxLocals {
 		p.failLimit(p.function, maxLocals, "local variables")

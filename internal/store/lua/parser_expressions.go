@@ -38,7 +38,8 @@ var binaryOperators = map[string]operator{
 	"^":   {powerLevel, arithExpr, opPower},
 }
 
-// node completes an expression whose last token was just read, and counts its step.
+// node sets the height and line of e, an expression whose last token was just read. It adds one
+// step for e to the current statement's cost.
 func (p *parser) node(e expr) *expr {
 	children, _ := e.data.([]*expr)
 	for _, child := range children {
@@ -59,7 +60,7 @@ func (p *parser) node(e expr) *expr {
 	return &e
 }
 
-// literal consumes the current token, which stands for v.
+// literal consumes the current token, and returns a constant expression with the value v.
 func (p *parser) literal(v Value) *expr {
 	p.next()
 	return p.node(expr{kind: constantExpr, data: v})
@@ -85,7 +86,7 @@ func (p *parser) operation(level int) *expr {
 	for o := binaryOperators[p.token.kind]; o.level >= level; o = binaryOperators[p.token.kind] {
 		p.next()
 		if o.level != concatLevel && o.level != powerLevel {
-			o.level++ // associates to the left
+			o.level++ // a left-associative operator needs a right operand that binds tighter
 		}
 		e = p.node(expr{kind: o.kind, op: o.op, left: e, right: p.operation(o.level)})
 	}
@@ -247,9 +248,9 @@ func (p *parser) functionBody(line int32, method bool) *expr {
 	return p.node(expr{kind: functionExpr, height: f.height, data: f})
 }
 
-// stringConstant returns the same value for all equal strings of a source, so that a search can
-// compare their addresses. It copies the text, so that a lookupCache does not keep the whole source
-// in memory.
+// stringConstant returns text as a value. Equal strings of one source get the same value, so that a
+// table search can compare them by address. The text is copied, because a substring in a
+// lookupCache would keep the whole source in memory.
 func (p *parser) stringConstant(text string) Value {
 	constant, found := p.constants[text]
 	if !found {

@@ -58,12 +58,12 @@ type prototype struct {
 	// captures has the origin of each upvalue: r for the outer function's register r, or ^i for the
 	// outer function's upvalue i.
 	captures   []int16
-	names      []operandName // in the order of the code
+	names      []operandName // the operands' names for error messages, sorted by instruction
 	chunkName  string
 	parameters int
 	variadic   bool
 	registers  int
-	width      int // the stack slots that a call pays for, regardless of registers (meter.go)
+	width      int // the stack slots that a call is charged for; see meter.go
 }
 
 // instruction is an operation of the register machine. In the comments on opcodes, A, B and C are
@@ -71,15 +71,15 @@ type prototype struct {
 // may also be a constant: a negative field x stands for constants[^x].
 type instruction struct {
 	op      opcode
-	when    bool  // the outcome on which a test jumps
+	when    bool  // a test instruction jumps if its outcome equals this
 	steps   int32 // the cost of the statements that begin at this instruction
 	a, b, c int32
 	line    int32
 }
 
-// allValues can take the place of a count in an instruction. As a count of results, it keeps all
-// results. As a count of inputs, it means the registers up to the last result of the previous
-// instruction.
+// allValues can replace a count in an instruction. As a number of results, it means that all
+// results are kept. As a number of inputs, it means all registers up to the last result of the
+// previous instruction.
 const allValues = -1
 
 type opcode uint8
@@ -99,13 +99,13 @@ const (
 	opGetIndex           // A = B[C]
 	opGetItem            // A = B[c+1], as in KEYS[1]
 	opSetIndex           // A[B] = C
-	opMethod             // A, register a+1 = B[C], B
+	opMethod             // A = B[C], and register a+1 = B, to prepare a method call
 	opNewTable           // A = a table for b positional items and c pairs
 	opSetItems           // A[c+1], A[c+2] and so on = the b registers after a
 	opClosure            // A = a closure of functions[b]
-	opCellClosure        // A = a cell that holds such a closure, which may capture the cell
-	opClosures           // a shortcut for the following instructions, which are those of groups[b]
-	opVararg             // c registers from a on = ...
+	opCellClosure        // A = a cell with a closure of functions[b], which may capture the cell
+	opClosures           // creates all closures of groups[b], and skips their own instructions
+	opVararg             // c registers from a on = the function's variadic arguments
 	opArgTable           // A = {n = select('#', ...), ...}
 	opAdd                // A = B + C
 	opSubtract           // A = B - C
@@ -121,7 +121,8 @@ const (
 	opTailCall           // like opCall, but a Lua function takes over the frame
 	opReturn             // return b registers from a on
 
-	// These jump to instruction a. The four tests jump if their outcome equals instruction.when.
+	// These opcodes jump to the instruction at position a. The four tests among them jump only if
+	// their outcome equals instruction.when.
 	opJump
 	opTest       // tests B
 	opEqual      // tests B == C
@@ -131,7 +132,8 @@ const (
 	opCount      // jumps if the numeric loop at b continues; its variable is register b+3
 	opIterate    // jumps if the generic loop at b continues; its c variables begin at register b+3
 
-	// These occur only in the syntax tree.
+	// These opcodes occur only in the syntax tree. The compiler rewrites them as opEqual, opLess and
+	// opLessEqual.
 	opNotEqual
 	opGreater
 	opGreaterEqual

@@ -23,7 +23,8 @@ const (
 	orExpr       // left or right
 )
 
-// expr is a node of an expression. It is compact because a source can have one node for each byte.
+// expr is a node in the syntax tree of an expression. The struct is kept small, because a script
+// can need one node for each byte of its source.
 type expr struct {
 	kind        exprKind
 	op          opcode
@@ -52,12 +53,12 @@ type statementKind uint8
 
 const (
 	localStatement         statementKind = iota // local variables = values
-	localFunctionStatement                      // the same, but the value can refer to the variable
+	localFunctionStatement                      // local function variables[0]; it can call itself
 	assignStatement                             // targets = values
-	callStatement                               // values[0]
+	callStatement                               // values[0] is the call
 	doStatement                                 // do body end
 	ifStatement                                 // body is a chain of clauses
-	clauseStatement                             // values[0] then body; else has no values
+	clauseStatement                             // if values[0] then body; `else` has no values
 	whileStatement                              // while values[0] do body end
 	repeatStatement                             // repeat body until values[0]
 	countStatement                              // for variables[0] = values do body end
@@ -97,10 +98,10 @@ type functionSyntax struct {
 	arg        *variable // Lua 5.1's implicit table of the extra arguments
 	upvalues   []*variable
 	body       *statement
-	width      int    // the maximum of a statement's steps plus the local variables in its scope
-	height     uint16 // the height of its highest expression tree
+	width      int    // the stack slots that a call is charged for; see meter.go
+	height     uint16 // the height of the function's highest expression tree
 
-	// While the function is being parsed:
+	// These fields are used only while the function is being parsed.
 	scope []*variable
 	loops int
 }

@@ -27,7 +27,8 @@ func byteRange(first, last byte) (b byteSet) {
 	return b
 }
 
-// classes has, for each byte c, the set that %c matches in the C locale.
+// classes maps the byte after a % in a pattern to the set that it matches in the C locale. For
+// example, classes['d'] holds the digits.
 var classes = func() (all [256]byteSet) {
 	// Each string lists ranges by their first and last bytes.
 	named := [256]string{'a': "AZaz", 'c': "\x00\x1f\x7f\x7f", 'd': "09", 'l': "az", 'p': "!/:@[`{~",

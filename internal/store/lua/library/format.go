@@ -95,7 +95,8 @@ func (d directive) write(out *buffer, arg int) {
 		if d.precision >= 0 {
 			text = text[:min(len(text), d.precision)]
 		}
-		if len(text) < 100 { // longer strings keep their zero bytes in Redis
+		// Redis cuts a string at its first zero byte only if it is shorter than 100 bytes.
+		if len(text) < 100 {
 			text = d.pad("", untilZero(text), false)
 		}
 		out.write(text)

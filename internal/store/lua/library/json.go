@@ -33,8 +33,8 @@ var defaultJSONOptions = jsonOptions{
 	sparseConvert: off, encodeInvalid: off, decodeInvalid: on, keepBuffer: on,
 }
 
-// jsonLibrary returns the fields of a cjson table. Its functions use the options in own, or the
-// run's options if own is nil.
+// jsonLibrary returns the fields of a cjson table. own holds the options of a table made by
+// cjson.new. If own is nil, the functions use the current run's options.
 func jsonLibrary(own *jsonOptions) lua.Fields {
 	bind := func(f func(*lua.State, *jsonOptions)) lua.Value {
 		return lua.Func(func(s *lua.State) { f(s, cmp.Or(own, &stateOf(s).json)) })
@@ -102,7 +102,8 @@ func setInteger(s *lua.State, arg int, setting *int, low, high int) {
 	s.Push(lua.Int(n))
 }
 
-// setToggle is like setInteger for the first argument, which is a boolean or a name.
+// setToggle is like setInteger for a toggle. It reads the first argument, which is a boolean or one
+// of the names in allowed.
 func setToggle(s *lua.State, setting *toggle, allowed ...toggle) {
 	switch s.Arg(1) {
 	case lua.Nil:

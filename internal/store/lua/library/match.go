@@ -22,7 +22,7 @@ func (p *pattern) search(s *lua.State, text string, from int, anchored bool) (st
 
 // matchAt returns the end of the match that starts at the offset at, or noMatch.
 func (p *pattern) matchAt(s *lua.State, text string, at int) int {
-	choice := -1 // the latest item with an open choice
+	choice := -1 // the latest item that the match can backtrack into
 	for i := 0; i < len(p.items); i++ {
 		s.Step(1)
 		it := &p.items[i]
@@ -84,7 +84,7 @@ func (p *pattern) advance(s *lua.State, it *item, text string, at int) int {
 		n, ok = c.end-c.start, strings.HasPrefix(rest, text[c.start:c.end])
 	case balanced:
 		n, ok = balance(rest, it.open, it.close)
-		s.Step(n / 4) // the branches are hard to predict
+		s.Step(n / 4) // %b costs extra, because the CPU mispredicts the branches of its loop
 	case frontier:
 		var before byte
 		if at > 0 {
@@ -121,8 +121,8 @@ func balance(text string, opening, closing byte) (n int, ok bool) {
 	return n, depth == 0
 }
 
-// captured returns capture i, counted from 0, of the latest match in text. whole is the matched
-// string, which is capture 0 of a pattern without captures.
+// captured returns capture i, counted from 0, of the latest match in text. whole is the entire
+// matched string. If the pattern has no captures, whole counts as capture 0.
 func (p *pattern) captured(s *lua.State, i int, text, whole string) lua.Value {
 	switch {
 	case i == 0 && len(p.captures) == 0:

@@ -59,7 +59,7 @@ func unaryMath(steps int, f func(float64) float64) lua.Value {
 func binaryMath(f func(a, b float64) float64) lua.Value {
 	return lua.Func(func(s *lua.State) {
 		s.Step(transcendentalSteps)
-		b := s.CheckNumber(2) // Redis reports this argument first
+		b := s.CheckNumber(2) // if both arguments are invalid, Redis reports the second
 		s.Push(lua.Number(f(s.CheckNumber(1), b)))
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua/portable"
 )
 
-// The tags, or first bytes, of MessagePack values. The wider forms of a type have the tags that
-// follow the tag of its narrowest form.
+// The tags of MessagePack. A tag is the first byte of a value, and gives its type. The wider forms
+// of a type have consecutive tags: tagUint8+1 is uint16, tagUint8+2 is uint32, and so on.
 const (
 	tagFixMap   = 0x80
 	tagFixArray = 0x90
@@ -86,8 +86,8 @@ func (p *packer) tagged(tag byte, size int, n uint64) {
 	putInteger(piece[1:], n, true)
 }
 
-// unsigned writes n in the narrowest form that holds it. tag and size describe the first form to
-// try, and each further tag doubles the size.
+// unsigned writes n in the narrowest form that holds it. tag and size describe the narrowest form
+// to try. Each wider form has the next tag, and twice the size.
 func (p *packer) unsigned(tag byte, size int, n uint64) {
 	for n>>(8*size) != 0 {
 		tag, size = tag+1, 2*size

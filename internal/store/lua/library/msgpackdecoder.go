@@ -16,7 +16,8 @@ const maxReserved = 16
 func msgpackUnpack(s *lua.State, limit, offset int) {
 	data := s.CheckString(1)
 	switch {
-	case limit < 0 || offset < 0: // Redis prints the length in place of the limit
+	// The message calls the input's length the limit, because Redis's message does.
+	case limit < 0 || offset < 0:
 		s.Errorf("Invalid request to unpack with offset of %d and limit of %d.", offset, len(data))
 	case offset > len(data):
 		s.Errorf("Start offset %d greater than input length %d.", offset, len(data))
@@ -73,7 +74,7 @@ func (u *unpacker) value(depth int) lua.Value {
 		return lua.Number(float64(math.Float32frombits(uint32(u.unsigned(4)))))
 	case tag == tagFloat64:
 		return lua.Number(math.Float64frombits(u.unsigned(8)))
-	case tagUint8 <= tag && tag < tagInt8: // as in Redis, numbers from 2^63 on wrap
+	case tagUint8 <= tag && tag < tagInt8: // as in Redis, 2^63 and above become negative
 		return lua.Number(float64(int64(u.unsigned(1 << (tag - tagUint8)))))
 	case tagInt8 <= tag && tag <= tagInt64:
 		size := 1 << (tag - tagInt8)

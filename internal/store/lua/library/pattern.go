@@ -11,9 +11,9 @@ const maxCaptures = 32
 
 // pattern is a compiled pattern, and the state of its latest match.
 //
-// Lua's patterns repeat only single bytes, so a match passes each item once, and each item has at
-// most one open choice, that is, a point to backtrack to. The choice is stored in the item, so
-// matching needs no stack and no recursion.
+// A repetition in a Lua pattern applies to a single byte, never to a group. So a match passes each
+// item once, and each item has at most one point to backtrack to, called its open choice. That
+// point is stored in the item, so matching needs no stack and no recursion.
 type pattern struct {
 	items    []item
 	captures []capture
@@ -23,7 +23,7 @@ type pattern struct {
 type itemKind uint8
 
 const (
-	single        itemKind = iota // a byte of the set
+	single        itemKind = iota // matches one byte from item.set
 	optional                      // ?
 	zeroOrMore                    // *
 	oneOrMore                     // +
@@ -34,17 +34,18 @@ const (
 	balanced                      // %b
 	frontier                      // %f
 	textEnd                       // $
-	malformed                     // an error, but only for a match that gets this far
+	malformed                     // invalid syntax; raises an error only if a match reaches it
 )
 
 type item struct {
 	set         byteSet
 	kind        itemKind
 	capture     uint8
-	open, close byte // of %b
+	open, close byte // the two delimiters of %b
 
-	// The open choice of a repetition: where it ends now, where it may end at the earliest, and the
-	// previous item with an open choice, or -1.
+	// These fields hold a repetition's state for backtracking. end is the offset at which it ends now,
+	// and minEnd the lowest offset at which it may end. previous is the index of the item to backtrack
+	// into next, or -1.
 	end, minEnd, previous int
 }
 

@@ -6,7 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/lua"
 )
 
-// searchArguments returns the arguments of find and match, with the start as an offset.
+// searchArguments returns the arguments of string.find and string.match. It converts the start
+// position to an offset that counts from 0.
 func searchArguments(s *lua.State) (text, source string, from int) {
 	text, source = s.CheckString(1), s.CheckString(2)
 	return text, source, max(position(text, s.OptInt64(3, 1)), 1) - 1
@@ -75,7 +76,8 @@ func stringGmatch(s *lua.State) {
 	}
 	p, from := patternOf(s, source), 0
 	s.Push(s.NewFunc(subject, patternBytes+patternItemBytes*len(source), func(s *lua.State) {
-		text, _ := subject.AsString() // a census may have replaced the bytes with a copy
+		// Read the text again at each call, because a census may have replaced it with a copy.
+		text, _ := subject.AsString()
 		if start, end := p.search(s, text, from, false); end != noMatch {
 			from = max(end, start+1)
 			p.pushCaptures(s, text, text[start:end])
@@ -119,7 +121,7 @@ type replacer struct {
 	buffer
 	*pattern
 	text string
-	args []lua.Value // reused for each call of a function
+	args []lua.Value // reused for each call of the replacement function
 }
 
 // expand writes a template with the captures in place of %0 to %9.
@@ -142,9 +144,9 @@ func (r *replacer) expand(template, whole string) {
 	}
 }
 
-// lookUp writes the replacement that source, a table or a function, provides for the match. Either
-// may run code that matches the same pattern again and overwrites its captures, so the captures are
-// read first.
+// lookUp writes the replacement for a match, which it gets from source, a table or a function.
+// Indexing or calling source may run script code that matches the same pattern again, and so
+// overwrites the captures. Therefore lookUp reads the captures first.
 func (r *replacer) lookUp(source lua.Value, whole string) {
 	var result lua.Value
 	if first := r.captured(r.s, 0, r.text, whole); source.Type() == lua.TypeTable {

@@ -28,8 +28,8 @@ func stringLibrary() lua.Fields {
 	}
 }
 
-// position resolves a position in text, which counts from the end if it is negative. The result is
-// from 0 to len(text)+1.
+// position converts i, a Lua position in text, to the range from 0 to len(text)+1. A negative i
+// counts from the end of text.
 func position(text string, i int64) int {
 	end := int64(len(text)) + 1
 	if i < 0 {
@@ -71,7 +71,8 @@ func stringChar(s *lua.State) {
 	s.Push(out.value())
 }
 
-// stringDump returns only the signature of a binary chunk. As in Redis, nothing can load one.
+// stringDump implements string.dump, but returns only the signature that begins a binary chunk. As
+// in Redis, scripts cannot load binary chunks anyway.
 func stringDump(s *lua.State) {
 	s.CheckFunction(1)
 	s.Push(s.String("\x1bLuaQ"))
@@ -97,8 +98,8 @@ func transform(change func(text []byte)) lua.Value {
 	})
 }
 
-// flipCase flips the case of the letters in text that have the same case as first, which is 'a' or
-// 'A'.
+// flipCase converts the ASCII letters in text to upper case if first is 'a', and to lower case if
+// first is 'A'.
 func flipCase(text []byte, first byte) {
 	for i, c := range text {
 		var flip byte

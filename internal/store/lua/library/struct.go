@@ -25,7 +25,7 @@ func structLibrary() lua.Fields {
 // byte order are those of amd64.
 type layout struct {
 	s         *lua.State
-	format    string // the unread part
+	format    string // the part of the format string that is not parsed yet
 	bigEndian bool
 	alignment int
 	lenient   bool // ignore unknown letters and digits, as struct.size does
@@ -164,7 +164,8 @@ func (l *layout) packString(out *buffer, arg int) {
 	}
 	text := l.s.CheckString(arg)
 	if len(text) < l.size {
-		l.s.ArgError(arg+1, "string too short") // Redis names the next argument
+		// Redis's error message has the number of the following argument, so this one does too.
+		l.s.ArgError(arg+1, "string too short")
 	}
 	out.write(text[:cmp.Or(l.size, len(text))])
 	if l.option == 's' {
@@ -203,7 +204,9 @@ func structUnpack(s *lua.State) {
 	if byteAt(l.format, 0) != 0 {
 		take(0) // Redis checks the offset before the first option
 	}
-	last := lua.Nil // the latest result, not pushed yet because c0 may consume it as a length
+	// last is the latest result. It is not pushed yet, because a following option c0 would consume it
+	// as the length of a string.
+	last := lua.Nil
 	yield := func(v lua.Value) {
 		if !s.CanPush(2) {
 			s.Errorf("stack overflow (too many results)")

@@ -122,8 +122,9 @@ func tableSort(s *lua.State) {
 	}
 }
 
-// mergeSort is a stable sort with scratch space for half of the values. Scripts can observe its
-// comparisons, so it cannot be left to package slices, which may change with Go's release.
+// mergeSort sorts values stably. scratch must have space for half of them. Package slices is not
+// used, because scripts can observe the order of the comparisons, and its algorithm may change
+// between Go releases.
 func mergeSort(values, scratch []lua.Value, less func(a, b lua.Value) bool) {
 	if len(values) < 2 {
 		return

@@ -12,7 +12,7 @@ const maxExp = 800
 
 // exp returns e^x as fraction * 2^exponent.
 func exp(x wide) (fraction wide, exponent int) {
-	if math.Abs(x.hi) < 0x1p-60 { // subnormal terms are slow
+	if math.Abs(x.hi) < 0x1p-60 { // e^x rounds to 1; skip the series, whose subnormal terms are slow
 		return one, 0
 	}
 	n := math.RoundToEven(x.hi / math.Ln2)
@@ -91,8 +91,8 @@ func Pow(a, b float64) float64 {
 	return math.Ldexp(fraction.hi, exponent)
 }
 
-// integerPower returns a^n by repeated squaring. It works on the fraction of a, whose powers cannot
-// overflow, and applies the binary exponent at the end.
+// integerPower returns a^n by repeated squaring. To avoid overflow, it splits a with math.Frexp,
+// raises only the fraction to the power n, and applies the binary exponent at the end.
 func integerPower(a float64, n int) float64 {
 	fraction, exponent := math.Frexp(a)
 	if fraction == 0.5 {

@@ -82,7 +82,7 @@ func Fmod(a, b float64) float64 {
 	return math.Copysign(math.Ldexp(float64(rest), to), a)
 }
 
-// split returns the 53 bits and the exponent for which |x| = mantissa * 2^exponent.
+// split returns a 53-bit mantissa and an exponent such that |x| = mantissa * 2^exponent.
 func split(x float64) (mantissa uint64, exponent int) {
 	fraction, exponent := math.Frexp(math.Abs(x))
 	return uint64(fraction * 0x1p53), exponent - 53

@@ -16,8 +16,9 @@ var twoOverPi = [...]uint64{
 	0x7527bac7ebe5f17b, 0x3d0739f78a5292ea, 0x6bfb5fb11f8d5d08, 0x56033046fc7b6bab,
 }
 
-// reduce returns the angle of at most π/4 for which x = angle + quadrant * π/2, modulo 2π. It
-// multiplies x by the 192 bits of 2/π that matter at its exponent (Payne and Hanek).
+// reduce splits x into angle + quadrant * π/2, modulo 2π, where |angle| is at most π/4. It uses the
+// method of Payne and Hanek, which multiplies x by only those 192 bits of 2/π that matter for x's
+// exponent.
 func reduce(x float64) (angle wide, quadrant int) {
 	if math.Abs(x) <= math.Pi/4 {
 		return wide{hi: x}, 0

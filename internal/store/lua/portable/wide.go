@@ -14,7 +14,7 @@ func exactSum(a, b float64) wide {
 	return wide{sum, (a - (sum - part)) + (b - part)}
 }
 
-// normalize is exactSum for |a| >= |b|.
+// normalize is a faster exactSum that requires |a| >= |b|.
 func normalize(a, b float64) wide {
 	sum := a + b
 	return wide{sum, b - (sum - a)}
@@ -56,8 +56,8 @@ func (a wide) scale(n int) wide { return wide{math.Ldexp(a.hi, n), math.Ldexp(a.
 // series holds the coefficients of a power series, from the constant term on.
 type series []wide
 
-// at evaluates the series at x. The higher half of the terms is so small that a float64 is precise
-// enough for it.
+// at evaluates the series at x. The terms in the upper half of the series are so small that it sums
+// them with plain float64 precision.
 func (s series) at(x wide) wide {
 	var sum wide
 	i := len(s) - 1
@@ -90,10 +90,10 @@ func inverseOdds(terms int) (s series) {
 }
 
 var (
-	expSeries   = inverseFactorials(0, 1, 20) // exp(x) in x
-	coshSeries  = inverseFactorials(0, 2, 13) // cosh(x) in x², or cos(x) in -x²
-	sinhSeries  = inverseFactorials(1, 2, 13) // sinh(x)/x in x², or sin(x)/x in -x²
-	atanhSeries = inverseOdds(19)             // atanh(x)/x in x², or atan(x)/x in -x²
+	expSeries   = inverseFactorials(0, 1, 20) // evaluated at x, it gives exp(x)
+	coshSeries  = inverseFactorials(0, 2, 13) // at x² it gives cosh(x), and at -x² cos(x)
+	sinhSeries  = inverseFactorials(1, 2, 13) // at x² it gives sinh(x)/x, and at -x² sin(x)/x
+	atanhSeries = inverseOdds(19)             // at x² it gives atanh(x)/x, and at -x² atan(x)/x
 )
 
 // tiny is the magnitude below which sin(x), tan(x) and similar functions round to x.
