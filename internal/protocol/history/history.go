@@ -22,11 +22,12 @@ import (
 )
 
 const (
-	// Interval is the time between two rounds.
+	// Interval is the time between two rounds of sampling.
 	Interval = 15 * time.Second
 	// Span is how long a sample is kept.
 	Span = time.Hour
-	// MaxQueues is the number of queues that have a history. With their names, they take at most 8 MB.
+	// MaxQueues is the maximum number of queues that have a history. Their samples and names take at
+	// most 8 MB.
 	MaxQueues = 1000
 
 	maxRounds = int(Span/Interval) + 1
@@ -36,7 +37,7 @@ const (
 type Sample struct {
 	At           time.Time // on this node's wall clock
 	Waiting      uint64
-	Held         bool // see native.QueueSample
+	Held         bool // paused or rate-limited; see native.QueueSample
 	HasTotals    bool // otherwise Done and Failed are 0
 	Done, Failed uint64
 }
@@ -47,11 +48,11 @@ type Table struct {
 	mu     sync.Mutex
 	rounds []time.Time // oldest first
 	queues map[native.QueueName]*series
-	// requested maps each untracked name that was passed to Look since the last round to the value of
-	// lookups at that call. A name gets a series only if its queue exists, so that a mistyped name
-	// does not displace another queue's history.
+	// requested holds the untracked names that were passed to Look since the last round, each with the
+	// value of lookups at that call. The next round starts to track such a name only if its queue
+	// exists, so that a mistyped name does not displace another queue's history.
 	requested map[native.QueueName]uint64
-	lookups   uint64 // the number of calls of Look, which orders them
+	lookups   uint64 // counts the calls of Look, to tell which was the latest
 }
 
 // series is the history of one queue.
@@ -59,7 +60,7 @@ type series struct {
 	// points has one point for each of the last rounds. The times are in Table.rounds.
 	points []point
 
-	lastLookup uint64 // the value of Table.lookups at its last Look, or 0
+	lastLookup uint64 // Table.lookups at the last Look for this queue, or 0
 	// missing counts the consecutive rounds, up to the last one, in which the queue did not exist.
 	missing    int
 	hasWorkers bool
@@ -71,8 +72,8 @@ type point struct{ waiting, done, failed uint64 }
 // A point stores the flags Held and HasTotals inside its counts, because separate fields would add
 // a third to its size.
 const (
-	heldBit  = 1 << 63        // in point.waiting
-	noTotals = math.MaxUint64 // in point.done
+	heldBit  = 1 << 63        // set in point.waiting if Held is true
+	noTotals = math.MaxUint64 // the value of point.done if HasTotals is false
 )
 
 // Look returns the history of a queue, oldest first, or nil if the queue is not tracked. It also
@@ -142,7 +143,8 @@ type candidate struct {
 	sample *native.QueueSample
 }
 
-// record adds a round. The samples must include each tracked queue, ahead of the new ones.
+// record stores the samples of one round, and drops the queues that no longer have a place in the
+// table. samples must list every tracked queue first, and then the untracked queues.
 func (t *Table) record(at time.Time, samples []native.QueueSample) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -165,8 +167,9 @@ func (t *Table) record(at time.Time, samples []native.QueueSample) {
 	t.addRound(at)
 }
 
-// rank returns the tracked queues and the existing new ones, with the preferred ones first. Among
-// equals, a tracked queue keeps its place.
+// rank returns the candidates for the table: the tracked queues, and the untracked queues that
+// exist. If there are more than MaxQueues, it sorts them with compareCandidates, and a tracked
+// queue wins a tie against an untracked one.
 func (t *Table) rank(samples []native.QueueSample) []candidate {
 	candidates := make([]candidate, 0, len(samples))
 	for i := range samples {
@@ -193,8 +196,9 @@ func (t *Table) rank(samples []native.QueueSample) []candidate {
 	return candidates
 }
 
-// compareCandidates prefers the queue that was looked at last, then an existing queue or the one
-// that vanished last, and then a queue with workers.
+// compareCandidates sorts the queues that most deserve a history first. It prefers the queue that
+// was passed to Look more recently, then the queue that has been missing for fewer rounds, and then
+// a queue with workers.
 func compareCandidates(a, b candidate) int {
 	order := cmp.Or(cmp.Compare(b.lastLookup, a.lastLookup), cmp.Compare(a.missing, b.missing))
 	switch {

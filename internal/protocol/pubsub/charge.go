@@ -2,7 +2,8 @@ package pubsub
 
 import "github.com/drystone-store/drystone/internal/gateway/budget"
 
-// pieces sets the size of each claim of a charge, which is the whole budget divided by pieces.
+// pieces is the number of equal parts into which a charge divides the byte budget. Each of its
+// claims is one such part.
 const pieces = 1024
 
 // charge is the hub's part of the byte budget. It consists of small claims, because a large claim
@@ -16,7 +17,8 @@ type charge struct {
 // three quarters of the budget.
 func (c *charge) set(bytes int64) {
 	each := max(1, c.budget.Size()/pieces)
-	want := int(min(bytes/each, pieces*3/4)) // a burst must not stop all other requests
+	// A burst of messages must leave a part of the budget to other requests.
+	want := int(min(bytes/each, pieces*3/4))
 	for len(c.claims) < want {
 		claim := c.budget.Claim()
 		claim.Set(each)

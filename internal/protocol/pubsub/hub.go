@@ -50,7 +50,7 @@ type Hub struct {
 	inbox  inbox
 	active atomic.Bool // there are subscribers
 
-	mu          sync.Mutex // the applier never takes it
+	mu          sync.Mutex // never taken by the goroutine that applies the log
 	index       index
 	subscribers map[*Subscriber]struct{}
 	backlog     int64 // the memory of all queued messages
@@ -104,7 +104,7 @@ func (h *Hub) CatchUp() {
 	}
 }
 
-// unlock charges the budget for the hub's subscriptions and messages, and releases mu.
+// unlock releases h.mu. Before that, it updates h.active, and the hub's charge on the byte budget.
 func (h *Hub) unlock() {
 	h.charge.set(h.index.bytes + h.backlog + h.inbox.bytes.Load())
 	h.active.Store(len(h.subscribers) > 0)
@@ -173,10 +173,10 @@ func (h *Hub) endAll(cause error) {
 // HasSubscribers reports whether any subscriber has not ended.
 func (h *Hub) HasSubscribers() bool { return h.active.Load() }
 
-// Receivers returns how many subscriptions have received the message that op published on channel.
-// If that count is no longer stored, it returns how many subscriptions match the channel now. It
-// waits until the message has been dispatched, so the publishers of this node cannot outrun the
-// hub.
+// Receivers returns how many subscriptions have received the message that the request op published
+// on channel. If that count is no longer stored, it returns how many subscriptions match the
+// channel now. It first waits until the message has been dispatched, which also keeps this node's
+// publishers from publishing faster than the hub dispatches.
 func (h *Hub) Receivers(op uint64, channel string) (count int) {
 	h.CatchUp()
 	h.mu.Lock()

@@ -16,12 +16,12 @@ type inbox struct {
 
 	mu       sync.Mutex
 	messages []keyspace.Message
-	gap      bool // a gap precedes messages
+	gap      bool // messages were lost before the first element of messages
 	busy     bool // a dispatching goroutine is running; rest clears this when the inbox is empty
 }
 
-// put adds messages. If the inbox is full, a gap replaces its content. put reports whether the
-// caller must start a goroutine that dispatches.
+// put adds messages to the inbox. If the inbox is full, it drops the old and the new messages, and
+// records a gap instead. It reports whether the caller must start a goroutine that dispatches.
 func (b *inbox) put(messages []keyspace.Message) (start bool) {
 	if b.bytes.Load() > b.maxBytes {
 		return b.putGap()
@@ -61,7 +61,8 @@ func (b *inbox) take() (m keyspace.Message, position uint64, isGap bool) {
 	return m, b.end.Load() - uint64(len(b.messages)), isGap
 }
 
-// rest reports whether the inbox is empty, so that the dispatching goroutine must end.
+// rest reports whether the inbox is empty. If so, it clears b.busy, and the dispatching goroutine
+// must end.
 func (b *inbox) rest() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -17,8 +17,9 @@ type Topic struct {
 	Prefix    string // a pattern matches only channels that begin with it
 }
 
-// Pattern returns the topic of a pattern. If the pattern can match channels that begin with prefix,
-// the topic is restricted to those channels.
+// Pattern returns the Topic for a pattern. prefix is the prefix to which the subscriber's token is
+// restricted. If the pattern can match channels with that prefix, the topic matches only those
+// channels.
 func Pattern(pattern []byte, prefix string) Topic {
 	return Topic{string(pattern), true, operation.Narrow(redis.ChannelPrefix(pattern), prefix)}
 }
@@ -36,7 +37,7 @@ type topic struct {
 	Topic
 	subscribers map[*Subscriber]struct{}
 	literal     int    // the length of a pattern before its first wildcard
-	wildcards   []byte // the rest of the pattern
+	wildcards   []byte // the pattern from its first wildcard on
 }
 
 func (t *topic) matches(channel string) bool {

@@ -9,16 +9,16 @@ import (
 // takes about a MiB.
 const maxReceipts = 1 << 14
 
-// receipts stores the number of receivers of each recent message that had any, for the reply to its
-// publisher. Counting only at the time of the reply would miss a subscriber that leaves as soon as
-// it has its message.
+// receipts stores how many subscriptions have received each recent message, for the reply to
+// PUBLISH. Messages without a receiver are left out. Counting only at the time of the reply would
+// miss a subscriber that leaves as soon as it has its message.
 type receipts struct {
 	newer, older map[receipt]int
 	olderTo      uint64 // the last op in older
 	forgottenTo  uint64 // the last op whose receipts may have been dropped
 }
 
-// receipt stands for the messages of one op on one channel.
+// receipt is the key of a receiver count: the op that published, and the hash of the channel.
 type receipt struct{ op, channelHash uint64 }
 
 var receiptSeed = maphash.MakeSeed()

@@ -33,13 +33,14 @@ type Subscriber struct {
 	removed int // calls of remove since the map topics was last rebuilt
 	queue   []*delivery
 	backlog int64 // the bytes of the messages in queue
-	writing bool  // Deliver uses the front of queue
+	writing bool  // Deliver is writing the first messages of queue, without the lock
 	err     error // why it has ended
 }
 
 // NewSubscriber returns a subscriber without subscriptions. The caller must End it.
 func (h *Hub) NewSubscriber(c Client) *Subscriber {
-	h.CatchUp() // so that an earlier gap does not end the new subscriber
+	// A gap in the inbox ends all subscribers, so dispatch any such gap before adding this subscriber.
+	h.CatchUp()
 	h.mu.Lock()
 	defer h.unlock()
 	s := &Subscriber{hub: h, client: c, topics: map[*topic]struct{}{}}

@@ -24,16 +24,16 @@ type batch struct {
 type planned struct {
 	stepsEnd, localEnd int
 	format             redis.Format   // nil if the reply is local
-	stats              *stats.Command // nil for QUEUED, and for a rejected command
+	stats              *stats.Command // nil if the reply is QUEUED, or the command was rejected
 }
 
-// step is an operation of dispatch.Operations.
+// step is one encoded store operation in a batch. A command may have several steps.
 type step struct {
 	operation *execution.Operation
-	end       int // in batch.encoded
+	end       int // the offset in batch.encoded at which the step ends
 }
 
-// itemBytes is about the memory of a command or a step, besides its content.
+// itemBytes is the approximate memory overhead of each command and each step in a batch.
 const itemBytes = 32
 
 func (b *batch) bytes() int {
@@ -97,7 +97,7 @@ func (b *batch) offsetOf(step int) int {
 	return b.steps[step-1].end
 }
 
-// span is the commands of a batch from one index up to, but not including, another.
+// span is the range [from, to) of the commands in a batch.
 type span struct {
 	*batch
 	from, to int

@@ -21,7 +21,8 @@ func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
 	if endsWithClient && c.hasAbandoned(0) {
 		return errHangUp
 	}
-	// A client that times out resends its command, which is harmless only for a read.
+	// Only a read may wait for memory beyond its timeout. A client that times out resends its command,
+	// which would apply a write twice.
 	c.callOptions.QueuesForMemory = call.Operation.Read
 	if p.putsBack {
 		c.callOptions.LateResult = s.returns.follow(call.Encoded)
@@ -112,8 +113,8 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		stopDelivery = c.subscribed.deliverWhileBlocked(cancel)
 	}
 	c.callOptions.OutageTolerance = c.server.Wait
-	// pendingHandover is not nil if a handover has refused the woken write. It signals the end of that
-	// handover.
+	// A blocked write that is woken during a handover of the master is refused, and retried below.
+	// pendingHandover is then a channel that is closed when the write may try again.
 	var pendingHandover <-chan struct{}
 	c.callOptions.OnSleep = c.gate.Withdraw
 	c.callOptions.OnWake = func() (refusal api.Code) {

@@ -7,12 +7,13 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// A connection serves the data commands of package redis, and the commands that this file adds.
-// Most of the added commands are local: their plan has a finished reply. The others are in runners.
+// A connection serves the data commands of package redis, and the commands that this file adds. For
+// most of the added commands, planning already produces the reply, without the store. The other
+// added commands have a function in the map runners.
 
-// runners maps each command that runs alone, after all earlier commands have been executed, to its
-// function. The function writes the reply, or returns an error. If such a command has a plan too, a
-// transaction uses the plan.
+// runners holds the functions of the commands that do not join a pipeline, but run alone after all
+// earlier commands have been executed. Each function writes the reply, or returns an error. If such
+// a command also has a Plan function, that is used instead inside MULTI.
 var runners = map[*redis.Command]func(*conn, [][]byte) error{}
 
 var (
@@ -38,8 +39,9 @@ func init() {
 	watching.Keys, runners[unwatching] = redis.AllKeys, unwatch
 	selecting := local("select", 2, queueSelect)
 	runners[selecting] = selectDatabase
-	// CLIENT SETINFO needs no login, because redis-py sends it to a sentinel too, and treats NOAUTH as
-	// a dead sentinel. A connection stores only two labels, each of at most maxLabelBytes.
+	// CLIENT SETINFO needs no login, because redis-py sends it to a sentinel too, and takes NOAUTH to
+	// mean that the sentinel is dead. This costs little memory: the command stores only the library's
+	// name and version, each of at most maxLabelBytes.
 	labeling := local("client|setinfo", 4, clientSetInfo)
 	labeling.Flags = redis.Public
 	describing := local("command", -1, commandInfo)

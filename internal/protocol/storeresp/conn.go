@@ -29,7 +29,7 @@ const (
 	drainTimeout = 5 * time.Second
 )
 
-// Errors of conn.wait.
+// Errors that readInput returns, and that conn.wait handles.
 var (
 	errQuiet   = errors.New("no command has arrived for a while")
 	errNoLogin = errors.New("the client has not logged in")
@@ -54,12 +54,12 @@ type conn struct {
 	plan        plan                    // the current command's plan
 	call        *gateway.Call           // the current call; its memory is reused
 	callOptions gateway.ProtocolOptions // the options of the current call
-	format      formatter               // reused
+	format      formatter               // reused for each call
 	refusals
 	departure departure
 
 	hasDatabases bool // requireDatabases has succeeded
-	shrunk       bool // nothing has been read since errQuiet
+	shrunk       bool // the buffers were freed at a timeout, and no read has followed
 	inOnce       bool // the current command is ONCE
 	closing      bool // close once the replies have been sent
 }
@@ -260,7 +260,7 @@ func (c *conn) readInput() error {
 	c.in.Received(n)
 	c.shrunk = false
 	switch {
-	case n > 0: // the next read gets the error again
+	case n > 0: // ignore err, because the next read returns it again
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.socket.interrupted.Load():
 		return timedOut
@@ -272,16 +272,18 @@ func (c *conn) readInput() error {
 func (c *conn) onLoginTimeout() {
 	c.login.followTokens()
 	switch {
-	case c.login.principal.Role != 0: // its token is in the file again
+	case c.login.principal.Role != 0: // a change of the node's tokens has made its token valid
 		return
 	case c.server.pauses.recent(): // the process was paused during the client's time to log in
 		c.socket.loginBy = time.Now().Add(loginTimeout)
-	// A subscriber of sentinel events stays connected. Clients never close such a connection.
+	// A subscriber of sentinel events may stay without a login, because clients keep such a connection
+	// open permanently.
 	case len(c.subscribed.events) > 0 && !c.in.Incomplete():
 		c.socket.loginBy = time.Now().Add(loginTimeout)
 		c.shrink()
 		c.shrunk = true
-	// Close without an error, which a connection pool would take for a reply.
+	// Close a connection that has queried the sentinel without sending an error. A connection pool
+	// would read that error as the reply to its next command.
 	case c.askedSentinel.Load():
 		c.closing = true
 	default:

@@ -18,9 +18,9 @@ import (
 // database returns the selected database, with the changes that a transaction has queued.
 func (c *conn) database() int { return c.labels().database }
 
-// selectDatabase runs SELECT outside a transaction. While the rest of a pipeline is being refused,
-// it refuses a change of database too, so that a client which resends the pipeline finds the
-// connection in the same database.
+// selectDatabase runs SELECT outside a transaction. If an earlier command of the pipeline was
+// refused, a change of the database is refused too. The client may resend the pipeline, whose first
+// commands must then run in the original database.
 func selectDatabase(c *conn, a [][]byte) error {
 	database, err := c.checkDatabase(a[1])
 	if err != nil {
@@ -36,7 +36,8 @@ func selectDatabase(c *conn, a [][]byte) error {
 	return nil
 }
 
-// queueSelect plans SELECT in a transaction. The connection keeps the database if EXEC succeeds.
+// queueSelect plans SELECT in a transaction. The selection outlasts the transaction only if EXEC
+// succeeds.
 func queueSelect(p *plan, a [][]byte) {
 	database, err := p.conn.checkDatabase(a[1])
 	if p.Fail(err); err == nil {
@@ -56,7 +57,9 @@ func (c *conn) checkDatabase(argument []byte) (int, error) {
 	return database, err
 }
 
-// errNoDatabases aborts a transaction, whose other commands would run in the wrong database.
+// errNoDatabases refuses SELECT in a cluster that has only database 0. It is not a
+// redis.ReplyError, so it aborts a transaction, whose other commands would otherwise run in the
+// wrong database.
 var errNoDatabases = fmt.Errorf("ERR DB index is out of range: databases other than 0 need "+
 	"cluster version %d; upgrade every member, without --hold-upgrades", api.DatabasesSince)
 
@@ -75,7 +78,7 @@ func (c *conn) requireDatabases() *gateway.Error {
 	defer call.Finish()
 	call.SetAnyTimeout(c.defaultPolicy().timeout)
 	call.Operation = &anyCommand
-	e := call.Precheck(context.Background()) // it waits for a cluster that is just forming
+	e := call.Precheck(context.Background()) // Precheck waits if the cluster is still forming
 	if e == nil {
 		e = call.RequireVersion(context.Background(), api.DatabasesSince, "This database")
 	}
@@ -83,9 +86,10 @@ func (c *conn) requireDatabases() *gateway.Error {
 	return e
 }
 
-// lacksDatabases reports whether the cluster is known to have only database 0. A node that cannot
-// determine the cluster version accepts SELECT and refuses the data commands instead, because some
-// clients ignore a failed SELECT and would continue in database 0.
+// lacksDatabases reports whether the cluster is known to have only database 0. It returns false if
+// the node cannot determine the cluster version. SELECT then succeeds, and the version is checked
+// again at each data command. Failing SELECT would be unsafe, because some clients ignore that
+// error and continue in database 0.
 func (c *conn) lacksDatabases() bool {
 	e := c.requireDatabases()
 	return e != nil && e.Code == api.CodeNeedsUpgrade

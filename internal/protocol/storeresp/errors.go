@@ -76,9 +76,9 @@ func stopsPipeline(e *gateway.Error) bool {
 const adviceInPipeline = "It may take effect, but a popped item is put back. Read the data to " +
 	"find out, or use ONCE for a write that is safe to resend."
 
-// unknownInPipeline returns an UNKNOWN error without a request ID. The outcome of a pipeline's
-// request does not show whether a given command was applied, because the request may stop before
-// that command.
+// unknownInPipeline returns an UNKNOWN error for a command in a pipeline. The error omits the
+// request ID, because looking up the request's outcome would not help: an applied request may have
+// stopped before this command.
 func unknownInPipeline(detail string) *gateway.Error {
 	return gateway.NewError(api.CodeOutcomeUnknown, detail).Advise(adviceInPipeline)
 }

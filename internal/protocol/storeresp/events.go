@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Sentinel's events come from the node's own view, and not from the log or the hub. So they need no
-// token and no majority.
+// A node derives sentinel events, such as +switch-master, from its own status. They pass through
+// neither the log nor the pub/sub hub, so they need no token and no majority.
 
 // Limits on subscriptions.events, whose memory is not charged to any budget.
 const maxEventTopics, maxEventTopicBytes = 64, 64

@@ -20,12 +20,12 @@ import (
 type commandGroup struct {
 	span
 	watched []redis.Watch
-	atomic  bool          // the group is a MULTI; a pipeline may end before its last step
+	atomic  bool          // true for MULTI; false for a pipeline, which may stop early
 	key     string        // the idempotency key, or ""
 	wait    time.Duration // how long the command may block
 }
 
-// groupResult reports which commands of a commandGroup conn.execute has answered.
+// groupResult is the result of conn.execute: which commands of a commandGroup have been answered.
 type groupResult struct {
 	answered  int  // the number of leading commands whose replies were written
 	undone    bool // a MULTI had no effect: a watched key changed, or a limit was reached
@@ -141,7 +141,8 @@ func (c *conn) runBlocking(p *plan, err error) {
 		p.discard()
 		c.flushPipeline()
 	}
-	if e, ok := err.(*gateway.Error); ok { // the command may have failed before it blocked
+	// Apply the outage policy of a blocking command even if the command failed before it could block.
+	if e, ok := err.(*gateway.Error); ok {
 		err = c.replyTo(policy{blocks: blocks}, e)
 	}
 	if err != nil {
@@ -150,7 +151,8 @@ func (c *conn) runBlocking(p *plan, err error) {
 	}
 }
 
-// runWithFollowUp is runAlone, followed by the command's redis.Plan.FollowUp.
+// runWithFollowUp executes a command with runAlone. If the plan has a FollowUp function, it then
+// plans and executes the further call that this function asks for.
 func (c *conn) runWithFollowUp(p *plan) error {
 	first := *p
 	if err := c.runAlone(p, ""); err != nil || first.FollowUp == nil || c.closing {
@@ -228,7 +230,8 @@ func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
 	f.logTime = call.Result.LogTime
 	f.calendar = call.Result.Calendar
 	if view, ok := call.Result.View.(*dispatch.View); ok {
-		// Several scripts on one view would share one limit, and delay the scripts of other clients.
+		// Run pipelined scripts in separate calls. On one view (a frozen copy of the state), they would
+		// share one limit, and delay the scripts of other clients.
 		if call.IsScripted() && !group.atomic && group.count() > 1 {
 			return groupResult{mustSplit: true}, nil
 		}
@@ -260,8 +263,8 @@ func (c *conn) writeReplies(call *gateway.Call, group *commandGroup, p policy) (
 // timeoutReply is the reply to a blocking command that has found no item.
 var timeoutReply = execution.EncodeReply(nil, execution.Reply{Code: execution.NoSuchStack})
 
-// newCall returns the call for a command group. A single step is sent as it is, and several steps
-// are wrapped in one dispatch.Exec.
+// newCall returns the gateway call for a command group. A single step without watched names is sent
+// as it is. Otherwise the steps are wrapped in one dispatch.Exec.
 func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call {
 	if c.call == nil {
 		c.call = new(gateway.Call)
@@ -271,7 +274,7 @@ func (c *conn) newCall(group *commandGroup, timeout time.Duration) *gateway.Call
 	c.server.Gateway.InitCall(call, caller, time.Now())
 	call.SetAnyTimeout(timeout)
 	if group.key != "" {
-		call.SetIdempotencyKey(group.key) // this cannot fail, because there is no session
+		call.SetIdempotencyKey(group.key) // fails only for a call with a client session
 	}
 	call.Options.Timed = true
 	call.Wait = group.wait
@@ -303,7 +306,9 @@ func (c *conn) finish(call *gateway.Call, group *commandGroup) {
 	if c.callOptions.Parts != nil {
 		first, _ := group.stepRange()
 		if done := c.format.step - first; call.Err == nil && !group.atomic && done > 0 {
-			c.callOptions.Parts = c.callOptions.Parts[:done] // the next call's metrics count the rest
+			// Count only the executed steps in the metrics. The remaining steps are sent again in the next
+			// call, and counted there.
+			c.callOptions.Parts = c.callOptions.Parts[:done]
 		}
 	}
 	if c.format.tracksPops && len(call.Result.Reply) > resp.FreeBytes {

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// A subscriber's messages wait in the hub, which has one copy for all subscribers. The
-	// subscriber's connection buffers about feedBufferBytes, and the kernel buffers feedUnsentBytes in
-	// addition to the bytes in flight.
+	// feedBufferBytes is about how much a subscriber's connection buffers, and feedUnsentBytes is how
+	// many unsent bytes the kernel buffers for it. Both are small, so that messages wait in the hub,
+	// which has one copy for all subscribers.
 	feedBufferBytes, feedUnsentBytes = 8 << 10, 32 << 10
 	// busyReadTimeout is how long a connection looks for commands while messages are waiting.
 	busyReadTimeout = 100 * time.Microsecond
@@ -40,7 +40,7 @@ type feed struct {
 	masters            *sentinel.Subscription
 
 	socket *socket
-	ready  chan struct{} // holds an element after Wake
+	ready  chan struct{} // signalled by Wake
 
 	mu      sync.Mutex
 	reading bool // the connection waits for a command, and Wake must interrupt that
@@ -53,7 +53,7 @@ func (s *subscriptions) joinHub(call *gateway.Call) *gateway.Error {
 	if e != nil {
 		return e
 	}
-	// If this fails, the kernel only buffers more.
+	// Ignore an error: its only effect is that the kernel buffers more unsent bytes.
 	_ = sockets.LimitUnsent(s.client.socket.TCPConn, feedUnsentBytes)
 	f := s.feed
 	subscriber := s.server.hub.NewSubscriber(f)
@@ -84,7 +84,8 @@ func (f *feed) Wake() {
 // progress, and Abort must not block.
 func (f *feed) Abort() { go f.socket.TCPConn.Close() }
 
-// setReading begins or ends a read that Wake may interrupt, and reports whether Wake was called.
+// setReading records whether the connection is in a read that Wake may interrupt. It reports
+// whether a wake-up is pending.
 func (f *feed) setReading(reading bool) (woken bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -105,7 +106,8 @@ func (c *conn) readOrDeliver(p []byte, deadline time.Time) (int, error) {
 		c.socket.SetIdle(false)
 		woken := f.setReading(false)
 		if woken {
-			// Wake may have set this deadline directly on socket.Conn, so update the cached socket.readBy.
+			// Wake interrupts a read by setting a past deadline, which bypasses the cache in socket.readBy.
+			// Set the same deadline through the cache, so that the next SetReadDeadline is not skipped.
 			c.socket.SetReadDeadline(past)
 		}
 		// Messages that were published before this input arrived must be delivered first.
@@ -180,7 +182,7 @@ func (s *subscriptions) deliverWhileBlocked(leave func(cause error)) (stop func(
 	}
 }
 
-// listenTo makes the hub the listener of a new state machine.
+// listenTo connects a new state machine to the pub/sub hub and to the slow log.
 func (s *Server) listenTo(m statemachine.Machine) {
 	if machine, ok := m.(*store.Store); ok {
 		s.hub.Skipped() // m may replace an earlier state machine, so messages may be missing

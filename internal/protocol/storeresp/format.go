@@ -20,8 +20,8 @@ type formatter struct {
 	out      redis.Formatter
 	conn     *conn
 	batch    *batch
-	logTime  uint64 // see api.ReadResult
-	calendar uint64 // see api.ReadResult
+	logTime  uint64 // the LogTime of the call's api.ReadResult
+	calendar uint64 // the Calendar (wall clock) of the call's api.ReadResult
 
 	step, end int      // the index of the next step, and the end of the current command's steps
 	replies   [][]byte // the encoded replies from the next step on; nil if view is set
@@ -33,13 +33,15 @@ type formatter struct {
 	limitStep int
 	viewTime  time.Duration
 
-	tracksPops bool    // the outbox needs the offsets of popped items
-	offsets    []int64 // the offsets of the last reply's elements; a part of outbox.offsets
+	tracksPops bool // the outbox needs the offsets of popped items
+	// offsets holds the positions in the output stream of the elements that the last step has popped.
+	// It is a subslice of outbox.offsets.
+	offsets []int64
 }
 
-// write writes the replies to the leading commands of r, and returns how many commands it has
-// answered. steps is the number of steps that have a reply; write stops at the first command that
-// needs more.
+// write writes the replies to the commands of r, in order, and returns how many commands it has
+// answered. steps is the number of steps that were executed. write stops at the first command with
+// a step that was not executed.
 func (f *formatter) write(r *commandGroup, steps int) (done int) {
 	if r.atomic {
 		f.out.Array(r.to - r.from)
@@ -59,8 +61,9 @@ func (f *formatter) write(r *commandGroup, steps int) (done int) {
 	return done
 }
 
-// record runs after a command's reply has been written. It adds the command to the slow log if its
-// queries on the view were slow, and counts a failure if the reply has an error.
+// record updates the statistics after a command's reply has been written. It counts a failure if
+// the reply has an error. If the command was answered from a view (a frozen copy of the state), and
+// that was slow, it adds the command to the slow log.
 func (f *formatter) record(r *commandGroup, command int) {
 	c, counted := f.conn, r.commands[command].stats
 	start, _ := r.startOf(command)
@@ -135,7 +138,7 @@ func (f *formatter) writeExecFailure(group *commandGroup, reply execution.Reply)
 		"read through the leader, as this node must while its disk is full.")
 }
 
-// writeFrom is like write for a read whose replies come from a view.
+// writeFrom is like write, but gets the replies by querying view, a frozen copy of the state.
 func (f *formatter) writeFrom(view *dispatch.View, r *commandGroup, timeout time.Duration) (
 	done int, _ *gateway.Error,
 ) {
@@ -170,17 +173,20 @@ func (f *formatter) Next() (_ *execution.Reply, elements int) {
 }
 
 func (f *formatter) countElements() (elements int) {
-	began := time.Now() // time only this pass; the second one, in Each, waits for the client
+	// Each step is queried twice: here to count its elements, and in Each to write them. Only this
+	// pass is timed, because Each also waits for the client.
+	began := time.Now()
 	f.reply = f.query(func([]byte) bool { elements++; return true })
 	f.viewTime += time.Since(began)
 	f.inspectReply()
 	return elements
 }
 
-// viewTimeout bounds the duration of one query on a view, which a pattern can make slow.
+// viewTimeout bounds the duration of one query on a frozen copy of the state. A query that matches
+// a pattern can be slow.
 const viewTimeout = time.Minute
 
-// query runs the last step on the view, and passes the elements of its reply to each.
+// query runs the current step on f.view, and calls each for every element of its reply.
 func (f *formatter) query(each func([]byte) bool) execution.Reply {
 	calls, deadline := 0, time.Now().Add(viewTimeout)
 	return f.view.Query(f.batch.step(f.step-1), each, func() bool {
@@ -190,7 +196,8 @@ func (f *formatter) query(each func([]byte) bool) execution.Reply {
 	})
 }
 
-// ChargeElements does nothing, because only scripts pay for formatting.
+// ChargeElements implements redis.Replies. It does nothing, because only a script is charged for
+// formatting the elements of a reply.
 func (*formatter) ChargeElements() {}
 
 // Each writes the elements of the last reply.
@@ -208,7 +215,9 @@ func (f *formatter) Each(w redis.ReplyWriter, write func(redis.ReplyWriter, []by
 		write(w, element)
 		return f.conn.out.Err() == nil
 	})
-	if r.Code != f.reply.Code { // the reply cannot be completed
+	// If the codes differ, the query has stopped early, and the reply lacks some of the elements that
+	// it has announced. The connection cannot continue after that.
+	if r.Code != f.reply.Code {
 		f.conn.closing = true
 		f.conn.socket.Close()
 	}

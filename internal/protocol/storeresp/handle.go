@@ -45,7 +45,7 @@ func (c *conn) handle(arguments [][]byte) {
 		c.command.Calls.Add(1)
 		if err := runners[cmd](c, arguments); err != nil {
 			c.command.Failed.Add(1)
-			if !c.inOnce { // makePlan has recorded the command of ONCE
+			if !c.inOnce { // for ONCE, makePlan calls recordIfLimit with the wrapped command
 				c.recordIfLimit(nil, err)
 			}
 			c.writeError(err)
@@ -61,7 +61,8 @@ func isHTTP(name []byte) bool { return redis.Is(name, "post") || redis.Is(name, 
 
 func (c *conn) checkAllowed(cmd *redis.Command) error {
 	switch {
-	// DISCARD is allowed even if the token was revoked, because AUTH cannot run inside MULTI.
+	// DISCARD is allowed even if the token was revoked. AUTH cannot run inside MULTI, so the client
+	// must be able to end the transaction before it logs in again.
 	case c.multi.open && cmd.Name == "discard":
 	case len(c.subscribed.events) > 0 && cmd.Name == "ping": // a client checks its sentinel's health
 	case c.login.principal.Role == 0 && cmd.Flags&redis.Public == 0:
@@ -76,8 +77,8 @@ func (c *conn) checkAllowed(cmd *redis.Command) error {
 	return nil
 }
 
-// reject answers a command that fails before it can be queued. That aborts an open transaction. If
-// the command was meant as EXEC, reject ends the transaction instead.
+// reject answers a command that has failed before it could be queued. If a transaction is open, its
+// EXEC will fail. If the rejected command was itself meant as EXEC, reject ends the transaction.
 func (c *conn) reject(arguments [][]byte, err error) {
 	c.command.Rejected.Add(1)
 	c.server.countAuthFailure(err)

@@ -9,7 +9,8 @@ import (
 
 // Package sentinel explains the handover at a planned change of the master.
 
-// PrepareTransfer calls sentinel.Sentinel.PrepareTransfer, and returns its result.
+// PrepareTransfer holds back new writes before a leadership transfer, and reports whether the
+// transfer may begin. See sentinel.Sentinel.PrepareTransfer.
 func (s *Server) PrepareTransfer() bool { return s.sentinel.PrepareTransfer() }
 
 func (s *Server) hasWritesInFlight() bool {
@@ -31,8 +32,9 @@ func (c *conn) awaitHandover() *gateway.Error {
 	return nil
 }
 
-// dropRest returns errHangUp for a write that has not been sent, because its client seems to have
-// left for the new master.
+// dropRest gives up a write that has not been submitted, and all commands behind it, because the
+// client seems to have left for the new master. It makes errRestNotRun the connection's last reply,
+// and returns errHangUp.
 func (c *conn) dropRest() *gateway.Error {
 	c.out.lastReply = errRestNotRun
 	return errHangUp

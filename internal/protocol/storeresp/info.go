@@ -39,8 +39,8 @@ var parameters = map[string]string{
 	"slowlog-max-len":         strconv.Itoa(stats.MaxSlowEntries),
 }
 
-// tunings holds the parameters that only concern how Redis stores its data, with Redis's default
-// values. CONFIG SET accepts them, and ignores them.
+// tunings holds the parameters that only concern how Redis stores its data, with the values that
+// CONFIG GET reports. CONFIG SET accepts these parameters, and ignores them.
 var tunings = func() map[string]string {
 	all := map[string]string{"save": "", "list-compress-depth": "0", "set-max-intset-entries": "512"}
 	all["stream-node-max-entries"], all["stream-node-max-bytes"] = "100", "4096"
@@ -78,8 +78,8 @@ func configGet(p *plan, a [][]byte) {
 	}
 }
 
-// maxPatterns bounds the arguments of two commands. CONFIG GET ignores further patterns, and
-// COMMAND INFO rejects further names.
+// maxPatterns bounds the number of patterns in CONFIG GET, which ignores the excess, and the number
+// of names in COMMAND INFO, which fails if there are more.
 const maxPatterns = 256
 
 func configSet(p *plan, a [][]byte) {

@@ -89,9 +89,10 @@ func (c *client) parseKillFilters(a [][]byte) (func(*client) bool, error) {
 	}, nil
 }
 
-// kill ends the connection as if its client had left, so a blocked pop takes no item, or puts it
-// back. A request in flight may still send its reply for drainTimeout. kill reports whether it was
-// the first call. Any goroutine may call it.
+// kill ends the connection as if its client had left. A blocked pop then takes no item, or the node
+// puts the item back. The socket stays open for up to drainTimeout, so that a request in flight can
+// still send its reply. kill returns false if the connection was already killed. Any goroutine may
+// call it.
 func (s *socket) kill() bool {
 	if s.killed.Swap(true) {
 		return false

@@ -17,13 +17,13 @@ import (
 // another connection.
 const stalledClient = time.Second
 
-// switchWindow is the time after a change of the master in which a closed connection is attributed
-// to that change.
+// switchWindow is how long after a change of the master the node assumes that a client which closes
+// its connection has moved to the new master.
 const switchWindow = 2 * time.Second
 
 // A client that seems to have left for a new master may have only half-closed its connection, as a
-// bulk load does, and may still be reading. So the last reply on such a connection is one of these
-// errors.
+// bulk load does, and may still be reading. So before the node closes such a connection, it sends
+// one of these errors in place of the missing replies.
 const (
 	errRestNotRun = redis.ReplyError("TRYAGAIN " + closedAtChange + "This command and all behind it " +
 		"were not run. Send them again on a new connection.")
@@ -54,9 +54,9 @@ func (c *conn) hasLeftForNewMaster() bool {
 	return changedAt.After(c.began) && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()
 }
 
-// hasClosedAfterReply reports whether the connection was killed, or its input has ended after the
-// client has been sent a reply. The reply matters because a client that only half-closes does so
-// before its first reply.
+// hasClosedAfterReply reports whether the connection was killed, or its input has ended and it has
+// been sent at least one reply. Without a reply, the end of the input proves little: a client such
+// as nc half-closes right after sending, and then reads its replies.
 func (c *conn) hasClosedAfterReply() bool {
 	return c.socket.killed.Load() || c.out.outbox.written > 0 && c.socket.hasEnded()
 }
@@ -93,8 +93,8 @@ func (d *departure) stop() {
 	d.timer.Stop()
 }
 
-// pauses detects that the whole process has been paused, as in a suspended virtual machine.
-// Commands have then waited in the kernel before the node read them.
+// pauses detects that the whole process has been paused, as in a suspended virtual machine. After a
+// pause, a command that has just been read may have waited in the kernel for a long time.
 type pauses struct{ lastTick, resumed atomic.Int64 }
 
 // tick records that the process is running. It must be called several times per stalledClient.

@@ -13,7 +13,7 @@ import (
 type login struct {
 	server *Server
 	client *client
-	in     *resp.Reader // its Frugal is set while the client has no role
+	in     *resp.Reader // limited to a few KiB (Frugal) until the client has a role
 
 	token     string
 	tokens    uint64 // the gateway's TokensVersion when token was looked up
@@ -26,7 +26,7 @@ func (l *login) authenticate(token string) {
 	l.tokens = l.server.Gateway.TokensVersion()
 	l.token = token
 	l.principal = l.server.Gateway.Authenticate(token)
-	// Do not keep a long unknown token. A node without tokens accepts any token.
+	// A node without tokens accepts any token, however long. Do not keep a long one in memory.
 	if l.principal.Name == "" && len(token) > maxLabelBytes {
 		l.token = ""
 	}

@@ -18,20 +18,22 @@ import (
 //     a blocked command draw on Server.kept. The client decides how long they are held, so they
 //     must not use up the byte budget.
 
-// Bounds of a command or a MULTI.
+// Size limits for one command, or for one transaction.
 const (
-	maxCommandBytes = api.MaxRequestBytes // with 32 bytes for each argument or step
-	minContentBytes = 6 << 20             // names and values up to this size fit on any node
-	maxWatchedBytes = 3 << 20             // with 32 bytes for each name
+	maxCommandBytes = api.MaxRequestBytes // each argument or step counts 32 bytes extra
+	minContentBytes = 6 << 20             // every node accepts this many bytes of arguments
+	maxWatchedBytes = 3 << 20             // each watched name counts 32 bytes extra
 )
 
 const (
 	// commandCopies is the number of copies of a command in memory: as arguments, as a step, as a
 	// request, and in a batch of the log.
 	commandCopies = 4
-	// largeCommandBytes is the size from which a command waits for a garbage collection that is due.
+	// largeCommandBytes is the size above which admit first runs a garbage collection, if the heap is
+	// near its limit (memory.MakeRoom).
 	largeCommandBytes = 1 << 20
-	// waitQueueBytes is about the memory of a name's wait queue.
+	// waitQueueBytes is the approximate memory of the wait queue for each name that a command blocks
+	// on.
 	waitQueueBytes = 256
 	// freeKeptBytes is how much a connection may hold without a claim on Server.kept. The claim grows
 	// in multiples of it.
@@ -45,7 +47,9 @@ var errClientLeft = notSent("the client closed the connection while the command 
 
 // holdBuffers charges the connection for its buffers. Call it before waiting for the client.
 func (c *conn) holdBuffers() {
-	pipeline := min(c.pipeline.capacity(), 4*resp.FreeBytes) // a larger pipeline has a claim
+	// The charge for the pipeline is capped, because the memory of a larger pipeline is already
+	// claimed from the byte budget.
+	pipeline := min(c.pipeline.capacity(), 4*resp.FreeBytes)
 	c.socket.HoldInput(c.in.Bytes() + cap(c.out.Bytes()) + pipeline)
 }
 
@@ -65,8 +69,9 @@ func (c *conn) admit(size resp.Size) error {
 		return errNoAuth
 	}
 	if size.Argument > resp.FreeBytes {
-		// The limit for a value in a hash is the highest of the value limits. The command's plan later
-		// checks each value that it stores against its own limit.
+		// The purpose of the argument is not known yet, so check it against the highest value limit,
+		// which is the limit for a value in a hash. Planning later checks each value against its own
+		// limit.
 		if err := c.server.checkHashValue(size.Argument); err != nil {
 			return err
 		}
@@ -80,8 +85,9 @@ func (c *conn) admit(size resp.Size) error {
 	if !c.multi.open {
 		return c.memory.claimCommand(size)
 	}
-	// EXEC holds Server.kept while it waits for the byte budget. If a queued command held that budget
-	// while it waits for Server.kept, two transactions could block each other.
+	// Inside MULTI, a command claims its memory from Server.kept, and not from the byte budget. EXEC
+	// holds Server.kept while it waits for the byte budget, so claiming the two in the opposite order
+	// here could deadlock two transactions.
 	c.memory.beginUpload()
 	queued := c.memory.queued
 	err := c.keep(size.Held)
@@ -91,7 +97,7 @@ func (c *conn) admit(size resp.Size) error {
 
 // afterCommand executes the pipeline early if it holds much memory.
 func (c *conn) afterCommand() {
-	if !c.multi.open { // the waits of a transaction add up
+	if !c.multi.open { // in a transaction, the waits for memory add up across commands
 		c.memory.queued = 0
 	}
 	if !c.socket.loginBy.IsZero() && c.pipeline.bytes() >= resp.FrugalBytes {
@@ -102,27 +108,30 @@ func (c *conn) afterCommand() {
 		return
 	}
 	if !c.memory.uploadBy.IsZero() {
-		c.in.Release() // the steps have their own copy, and may wait for long
+		// Free the arguments now. The planned steps have their own copy, and executing them may take
+		// long.
+		c.in.Release()
 	}
 	c.flushPipeline()
 	c.memory.endUpload()
 }
 
-// keep sets the claim on Server.kept to the memory of the transaction and its watched names, plus
-// more bytes. It returns an error if that memory is not available.
+// keep sets the connection's claim on the budget Server.kept to the memory of the transaction and
+// its watched names, plus the number of bytes in more. It returns an error if that memory is not
+// available.
 func (c *conn) keep(more int) error {
 	return c.memory.keep(int64(c.multi.bytes() + c.multi.watchedBytes + more))
 }
 
-// blockedBytes returns the memory of a blocked command, given the number of its arguments and their
-// total size, content.
+// blockedBytes returns the memory that a blocked command holds. arguments is the number of its
+// arguments, and content is their total size.
 func blockedBytes(arguments, content int) int {
 	return arguments*waitQueueBytes + (commandCopies-1)*content
 }
 
 // checkContent returns an error if the node lacks the memory for a command or a transaction whose
-// arguments have the given total size. room caches the size that the node can accept, for the
-// duration of one request. It must be 0 at the first call.
+// arguments have the given total size. *room caches the largest size that the node can accept,
+// between the calls for one transaction. It must be 0 at the first call.
 func (s *Server) checkContent(bytes int, room *int) error {
 	const options = 2 * resp.FreeBytes
 	if bytes <= max(minContentBytes, *room)+options {

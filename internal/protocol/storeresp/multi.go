@@ -14,8 +14,8 @@ type transaction struct {
 	open    bool
 	failure error          // if not nil, the reply to EXEC; no commands are kept
 	content int            // the bytes in the arguments of the commands
-	room    int            // see checkContent
-	labels  *clientInfo    // the labels as queued commands have changed them, or nil
+	room    int            // the size limit that checkContent has cached
+	labels  *clientInfo    // the clientInfo as queued commands have changed it, or nil
 	granted []redis.Access // the permissions that the queued scripts were given
 
 	watched      []redis.Watch
@@ -71,14 +71,17 @@ func isExec(a [][]byte) bool {
 	case len(a) > 2 && commands.Named(a[2]) != nil:
 		return redis.Is(a[2], "exec")
 	}
-	return redis.Is(a[len(a)-1], "exec") // the key is missing, or is several words
+	// A malformed ONCE, whose key is missing or is several words, counts as EXEC if that is its last
+	// word.
+	return redis.Is(a[len(a)-1], "exec")
 }
 
 func multi(c *conn, _ [][]byte) error {
 	if c.multi.open {
 		return redis.ReplyError("ERR MULTI calls can not be nested")
 	}
-	// Fail the transaction now, because its EXEC may arrive after the refused pipeline has ended.
+	// If the rest of this pipeline is being refused, mark the transaction as failed now. Its EXEC may
+	// arrive only after the refusals have ended, and must still fail.
 	if c.multi.open = true; c.refusal != nil {
 		c.multi.failure = c.refusal
 	}
@@ -108,7 +111,9 @@ func (c *conn) exec(key string) error {
 		return t.failure
 	}
 	if bytes := t.bytes() + t.watchedBytes; bytes > resp.FreeBytes {
-		if err := c.memory.claimCommand(resp.Size{Held: bytes / 2}); err != nil { // two more copies
+		// claimCommand multiplies the size by commandCopies (4), so this claims two more copies of the
+		// transaction.
+		if err := c.memory.claimCommand(resp.Size{Held: bytes / 2}); err != nil {
 			return err
 		}
 	}
@@ -137,8 +142,9 @@ func (c *conn) exec(key string) error {
 	return nil
 }
 
-// watch runs WATCH. It reads the number of the cluster's latest op, and stores it with each watched
-// name. EXEC carries these pairs into the log. A WATCH that fails watches nothing.
+// watch runs WATCH. It reads the cluster's latest op (the sequence number of the last executed
+// request), and stores it with each watched name. EXEC sends both to the log, and fails if the name
+// has changed since that op. A WATCH that fails watches nothing.
 func watch(c *conn, a [][]byte) error {
 	t := &c.multi
 	if t.open {
@@ -167,7 +173,7 @@ func watch(c *conn, a [][]byte) error {
 			t.watchedBytes += bytes
 			f.Status("OK")
 		})
-		// As in Redis, a missing permission does not refuse the rest of the pipeline.
+		// If WATCH fails for lack of a permission, the rest of the pipeline still runs, as in Redis.
 		if err = c.plan.Err; err != nil {
 			c.plan.discard()
 			return err

@@ -34,11 +34,13 @@ const (
 	popTimeout     = 10 * time.Second
 	// electionWait is how long SENTINEL waits for a master. Some clients time out after a second.
 	electionWait = 900 * time.Millisecond
-	// retryBackoff is the delay before a refused request is retried, if it has time left.
+	// retryBackoff is the delay before a refused request is retried. It is also the first backoff of a
+	// refused return, and the interval at which departure checks whether a client has left.
 	retryBackoff = 100 * time.Millisecond
 
-	// cutOffMs is how long a node may be out of date before it counts as cut off; see isCutOff. Such a
-	// node ends its subscribers, just as it ends blocked commands.
+	// cutOffMs is how long a node may stay out of date, beyond api.Status.SilentMs, before it counts
+	// as cut off from the majority; see isCutOff. A node that is cut off closes the connections of its
+	// subscribers, as it does for blocked commands.
 	cutOffMs    = 3000
 	cutOffEvery = 250 * time.Millisecond
 )
@@ -59,7 +61,7 @@ var errHangUp = gateway.NewError(api.CodeDraining, "The connection is closed wit
 // outcome.
 var errBehindUnknown = notSent("the outcome of an earlier command in its pipeline is unknown.")
 
-// defaultPolicy returns the policy of the current command, if that neither pops nor blocks.
+// defaultPolicy returns the outage policy for a command that neither pops nor blocks.
 func (c *conn) defaultPolicy() policy {
 	wait := c.server.Wait
 	return policy{timeout: cmp.Or(wait, requestTimeout), waits: wait > 0 && !c.inOnce}
@@ -76,7 +78,8 @@ func (c *conn) policyOf(r *commandGroup) policy {
 		p.putsBack = p.putsBack || pops && r.key == ""
 		p.takesItems = p.takesItems || pops || s.operation.Waits && !s.operation.Read
 	}
-	// A client resends its whole pipeline, so the steps outside this request count too.
+	// After a close, a client resends its whole pipeline. So look for other writes in the whole batch,
+	// and not only in this request.
 	isOtherWrite := func(s step) bool { return !s.operation.Read && !redis.IsPop(s.operation) }
 	if p.putsBack && !p.waits && !slices.ContainsFunc(r.steps, isOtherWrite) {
 		p.timeout, p.waits = popTimeout, true
@@ -91,13 +94,15 @@ func (c *conn) retries(p policy, e *gateway.Error) bool {
 	return p.waits && !mustMove && e.Outcome == gateway.NotApplied && c.isOutage(e)
 }
 
-// replyTo returns the error that the client gets for a failure, or errHangUp.
+// replyTo returns the error to send to the client for the failure e, or errHangUp if the policy p
+// closes the connection instead.
 func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	switch {
 	case c.socket.killed.Load():
 		return errHangUp
 	case e == errBehindUnknown && c.server.Wait == 0 && p.blocks:
-		// Send an error, because after a close the client would resend the earlier command.
+		// Send an error instead of closing. After a close, the client would resend the whole pipeline,
+		// including the earlier command that may have been applied.
 		return unknownInPipeline("An earlier command in this pipeline has an unknown outcome.")
 	case e == errBehindUnknown && c.server.Wait == 0, !c.isOutage(e):
 	case p.waits, e.Outcome != gateway.Unknown && (p.blocks || e.Code == api.CodeDraining):
@@ -107,8 +112,8 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 }
 
 // isOutage reports whether an error is caused by an outage, a stop or a long-running request, and
-// not by a limit of a healthy node. With --resp-wait any overload counts as an outage, because
-// requests pile up behind a long-running request and fill every pool.
+// not by a limit of a healthy node. With --resp-wait, an overload counts as an outage too, because
+// the requests that pile up behind a long-running request can overload the node.
 func (c *conn) isOutage(e *gateway.Error) bool {
 	switch e.Code {
 	case api.CodeOverload:
@@ -147,20 +152,22 @@ func (s *Server) watchForOutages(done <-chan struct{}) {
 		if s.hub.HasSubscribers() && s.isCutOff() {
 			s.hub.EndAll(errCutOff)
 		}
-		if s.Wait > 0 { // otherwise a pool's connections would each wait s.Wait, one after another
+		// With --resp-wait, close idle connections early. If they stayed open, a client would wait s.Wait
+		// on each connection of its pool in turn.
+		if s.Wait > 0 {
 			s.failOver()
 		}
 	}
 }
 
-// failOver reports whether the node is cut off and may have clients that found it through Sentinel.
-// If so, it closes the idle connections from before the cut, as Sentinel does at a failover. A
-// client's pool looks up the master again only when it has no connection left, so it would
-// otherwise wait for a refusal on each connection.
+// failOver reports whether the node is cut off, and may have clients that found it through
+// Sentinel. If so, it also closes the idle connections that were opened before the outage, as
+// Sentinel does at a failover. A client looks up the master again only when its pool is empty, so
+// it would otherwise wait for a refusal on each pooled connection.
 //
-// Any node's sentinel may have named this node as the master. But a client with a fixed address
-// expects a refusal, and not a close. So without --resp-wait, failOver acts only if a client has
-// asked this node for the master.
+// The node cannot tell which clients use Sentinel, because they may have asked another node for the
+// master. A client with a fixed address expects a refusal, and not a close. So without --resp-wait,
+// failOver acts only if some client has asked this node for the master.
 func (s *Server) failOver() bool {
 	if !s.sentinel.WasMaster() || s.Wait == 0 && !s.wasAsked.Load() || !s.isCutOff() {
 		return false
@@ -181,8 +188,8 @@ func (s *Server) failOver() bool {
 // client asks the next sentinel.
 func (c *conn) awaitMaster() {
 	s, outageAfter := c.server, cutOffMs*time.Millisecond
-	// With --resp-wait the sentinel can name the last master, and clients give a sentinel little time,
-	// so stop waiting earlier.
+	// With --resp-wait, treat a missing master as a longer outage sooner. The sentinel can then answer
+	// with the last master, and clients wait only briefly for a sentinel.
 	if s.Wait > 0 {
 		outageAfter = electionWait
 	}

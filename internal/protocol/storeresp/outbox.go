@@ -40,8 +40,8 @@ func (o *outbox) track(call *gateway.Call) {
 	o.requests = append(o.requests, poppingRequest{call.Encoded, call.Result.Reply, call.Result.Op})
 }
 
-// addOffsets appends offset to o.offsets once for each of the given number of elements. It returns
-// the new entries, so that the caller can set each to its element's exact offset.
+// addOffsets adds one entry to o.offsets for each popped element, with offset as its provisional
+// value. It returns the new entries, so that the caller can store each element's exact offset.
 func (o *outbox) addOffsets(offset int64, elements int) []int64 {
 	for range elements {
 		o.offsets = append(o.offsets, offset)
@@ -91,7 +91,7 @@ func (c *conn) omitReplies() {
 		o.send()
 	}
 	switch {
-	// After a partial reply, the client would read an error as part of that reply.
+	// Send no final error after CLIENT KILL, or after a partial reply, which the error would corrupt.
 	case c.socket.killed.Load(), o.mayHaveBegunReply():
 		o.lastReply = ""
 	case o.lastReply == "" && c.hasLeftForNewMaster(), o.lastReply != "" && len(o.Bytes()) > 0:

@@ -15,7 +15,8 @@ type output struct {
 	stats     *stats.Counters
 	flushedAt int64 // outbox.written after the last Flush, which is a boundary between replies
 
-	// lastReply, unless it is "", takes the place of the replies that the outbox has left out.
+	// lastReply, unless it is "", is an error that is sent just before the connection closes, in place
+	// of the replies that omitReplies has dropped.
 	lastReply redis.ReplyError
 }
 
@@ -35,8 +36,8 @@ func (o *output) mayHaveBegunReply() bool {
 	return len(o.Bytes()) > 0 && o.outbox.written != o.flushedAt
 }
 
-// send writes the buffered replies, and lets the outbox release the items that it tracks. Call it
-// between two requests.
+// send writes the buffered replies, and stops tracking the popped items that have been written.
+// Call it between two requests.
 func (o *output) send() error {
 	defer o.outbox.release()
 	return o.Flush()

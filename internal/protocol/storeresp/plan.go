@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// plan is a command that is being added to a batch. A command either adds steps and sets the
-// format, or writes its reply to local. It implements redis.Caller.
+// plan is a command that is being added to a batch. The command either adds steps, and sets the
+// Format function for their replies, or writes its finished reply to the field local. plan
+// implements redis.Caller.
 type plan struct {
 	redis.Plan
 	conn  *conn
@@ -65,7 +66,8 @@ func (p *plan) AddStep(o *execution.Operation, argument any) error {
 	if all, is := argument.(redis.FlushAll); is && p.conn.lacksDatabases() {
 		o, argument = dispatch.Operations.Of(all.Flush), all.Flush
 	} else if q, is := argument.(redis.ScanType); is && p.conn.lacksDatabases() {
-		o, argument = dispatch.Operations.Of(q.Scan), q.Scan // such a cluster lacks ScanType too
+		// A cluster that is too old for databases does not support ScanType either, so send a plain Scan.
+		o, argument = dispatch.Operations.Of(q.Scan), q.Scan
 	}
 	b, database := p.batch, p.conn.database()
 	start := len(b.encoded)

@@ -13,9 +13,10 @@ const (
 	// maxRefusalDelay is how long the node holds back the first refusal while the client keeps sending
 	// commands without a gap.
 	maxRefusalDelay = 250 * time.Millisecond
-	// maxRefusedFor is how long a connection's commands are refused before it is closed. Without the
-	// close, a busy shared connection would never have the gap that ends a refusal, and a client's
-	// pool would stay at this node, because it moves only when it has to reconnect.
+	// maxRefusedFor is how long a connection's commands are refused before the connection is closed.
+	// There are two reasons to close it. Refusals end only at a pause in the input, which a busy
+	// shared connection may never have. And a client moves to another node only when it has to
+	// reconnect.
 	maxRefusedFor = time.Second
 )
 
@@ -62,9 +63,10 @@ func (r *refusals) refuseRest(e *gateway.Error) {
 	r.stuck = r.stuck || r.refusedAt.Sub(r.failingSince) > maxRefusedFor
 }
 
-// readRefused reads the rest of a refused pipeline, before the client gets the first refusal and
-// may begin to retry. It reports whether more input has arrived. It may mark the connection for
-// closing, which is safe because every command that has been read has a reply.
+// readRefused reads more of a pipeline that is being refused, and reports whether input has
+// arrived. The replies are held back meanwhile, so that the client's retries are not mistaken for a
+// part of that pipeline. readRefused may mark the connection for closing, which is safe because
+// every command that has been read has a reply.
 func (c *conn) readRefused() bool {
 	refusedFor := time.Since(c.refusedAt)
 	if refusedFor > maxRefusedFor && len(c.socket.ahead) == 0 {

@@ -17,9 +17,9 @@ const (
 	// maxOwedBytes bounds the total size of the items that wait to be put back. Beyond it, new pops
 	// must wait until the node has put back more.
 	maxOwedBytes = 64 << 20
-	// maxRefusedBytes is how many bytes of items whose return was refused are exempt from
-	// maxOwedBytes. Further pops may free the space that these items need, so pops continue until the
-	// node's memory is at risk.
+	// maxRefusedBytes is an allowance on top of maxOwedBytes, for the items that the cluster has
+	// refused to take back. Such items may need space that only further pops can free, so they must
+	// not stop all pops at once. The allowance is limited to protect the node's memory.
 	maxRefusedBytes = 64 << 20
 )
 
@@ -29,12 +29,12 @@ var errManyReturns = notSent("this node must first put back many items that reac
 type returns struct {
 	following         atomic.Int64 // requests with pops whose outcome is not known yet
 	items, bytes      atomic.Int64 // the number and size of the items that are not back yet
-	refusedBytes      atomic.Int64 // the part of bytes whose return has been refused
+	refusedBytes      atomic.Int64 // the size of the items that the cluster has refused to take back
 	returned, dropped atomic.Uint64
 
 	mu    sync.Mutex
 	queue []redis.Popped
-	ready chan struct{} // holds an element after add
+	ready chan struct{} // signalled by add
 }
 
 func bytesOf(pops ...redis.Popped) (sum int64) {
@@ -67,7 +67,8 @@ func (r *returns) add(pops []redis.Popped) {
 	}
 }
 
-// remove records that the items of pops, which take has returned, have been put back or dropped.
+// remove subtracts pops from the counts of waiting items, after their items have been put back or
+// dropped. The pops must come from take.
 func (r *returns) remove(pops []redis.Popped) {
 	r.items.Add(-itemsOf(pops))
 	r.bytes.Add(-bytesOf(pops...))
@@ -78,9 +79,9 @@ func (r *returns) isFull() bool {
 	return r.bytes.Load()-min(r.refusedBytes.Load(), maxRefusedBytes) >= maxOwedBytes
 }
 
-// follow returns the gateway.ProtocolOptions.LateResult callback for a command with pops. The
-// callback receives the result of a request whose outcome was unknown, and queues its items if it
-// was applied.
+// follow returns the LateResult callback (see gateway.ProtocolOptions) for a command with pops. The
+// callback runs if the request ends with an unknown outcome, and its result arrives later. If the
+// request was applied, the callback queues the popped items to be put back.
 func (r *returns) follow(command []byte) func(api.Result) {
 	return func(result api.Result) {
 		if result.Outcome == api.Applied {
@@ -92,9 +93,9 @@ func (r *returns) follow(command []byte) func(api.Result) {
 
 func (r *returns) isIdle() bool { return r.following.Load() <= 0 && r.bytes.Load() == 0 }
 
-// take empties the queue, and returns its pops, split into parts that each fit into a request. It
-// merges them with again, which holds the pops of an earlier take that must be retried. The result
-// has the latest pop first.
+// take empties the queue, and returns its pops, the latest first. It splits a pop that is too large
+// for one request. again holds pops from an earlier take that must be retried, and they are merged
+// into the result.
 func (r *returns) take(again []redis.Popped, status *api.Status) []redis.Popped {
 	r.mu.Lock()
 	queue := r.queue

@@ -19,16 +19,18 @@ const (
 	// gatherReturns is a batching delay. It lets the items of pops that fail at about the same time be
 	// put back together, in their original order.
 	gatherReturns = 20 * time.Millisecond
-	// maxReturnBackoff is the longest time between two attempts at a refused return.
+	// maxReturnBackoff is the longest time between two attempts to put back the same items.
 	maxReturnBackoff = 2 * time.Second
-	// refusedReturnNotice is how long returns must have been refused before the node raises a warning.
+	// refusedReturnNotice is how long the attempts to put back items must have failed before the node
+	// raises a warning.
 	refusedReturnNotice = 2 * time.Second
 )
 
-// returnSender sends the queued returns to the log, one request at a time. A return is the write
-// that puts popped items back. If a return is refused, it is set aside for a retry, together with
-// the earlier pops of its key, whose returns must not overtake it. The returns of other keys
-// continue. No refusal is final: more space, a changed setting or a new leader ends it.
+// returnSender puts popped items back, with one write at a time. Such a write is called a return.
+//
+// A refused return is set aside for a retry. The pops of one key are undone in reverse order, so
+// the key's earlier pops are set aside too, while the returns of other keys continue. A return is
+// never given up, because more space, a changed setting or a new leader can let it succeed.
 type returnSender struct {
 	*Server
 	refused      []redis.Popped // the latest first
@@ -64,8 +66,9 @@ func (s *Server) returnItems(ctx context.Context) {
 	}
 }
 
-// sendAll tries to put back pops, which are sorted with the latest first. Once a pop has been
-// refused on its own, sendAll adds it and the remaining pops of its key to s.refused.
+// sendAll tries to put back the items of pops, which are sorted with the latest first. If the
+// return of a single pop is refused, sendAll adds that pop and the remaining pops of the same key
+// to s.refused.
 func (s *returnSender) sendAll(ctx context.Context, pops []redis.Popped) {
 	type key struct {
 		database uint64
@@ -145,8 +148,8 @@ func (s *returnSender) send(
 	return nil
 }
 
-// writeOnce submits a write, and waits for its outcome without a timeout, until ctx ends. So a
-// retry after an error cannot apply the write twice.
+// writeOnce submits a write, and waits until its outcome is known or ctx ends. Unless ctx has
+// ended, an error means that the write was not applied, so the caller can safely retry it.
 func (s *Server) writeOnce(ctx context.Context, command []byte) (reply []byte, _ *gateway.Error) {
 	late := make(chan api.Result, 1)
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted})

@@ -18,8 +18,8 @@ func sentinelCommands() []*redis.Command {
 		cmd.Flags = redis.Public
 		return cmd
 	}
-	// Outside a transaction, a subcommand that looks up the master first waits for the end of an
-	// election.
+	// waiting makes a subcommand that looks up the master wait briefly for the end of an election.
+	// Inside a transaction, the subcommand does not wait.
 	waiting := func(cmd *redis.Command) *redis.Command {
 		runners[cmd] = func(c *conn, a [][]byte) error {
 			c.server.wasAsked.Store(true)

@@ -26,7 +26,7 @@ type Server struct {
 	server.Port
 	cursors cursors
 	scripts scriptCache
-	kept    *budget.Budget // see memory.go
+	kept    *budget.Budget // for memory that clients can hold for long; see memory.go
 	hub     *pubsub.Hub
 	returns returns
 	pauses  pauses
@@ -36,7 +36,7 @@ type Server struct {
 	slow    stats.SlowLog
 	refused *stats.LimitLog
 
-	stopping   atomic.Bool     // the node is stopping, and hands out no more items
+	stopping   atomic.Bool     // the node is stopping, and holds back new pops (stop.go)
 	parking    context.Context // ends when the connections that wait in park must close
 	endParking func()
 	running    context.Context // ends with Shutdown
@@ -44,11 +44,11 @@ type Server struct {
 
 	closing  atomic.Bool
 	blocked  atomic.Int64 // connections in a blocking command
-	warnedAt atomic.Int64 // Unix nanoseconds
+	warnedAt atomic.Int64 // when warn last logged, in Unix nanoseconds
 
 	sentinel     *sentinel.Sentinel
 	wasAsked     atomic.Bool  // a client has asked this node for the master
-	failedOverAt atomic.Int64 // Unix nanoseconds; see failOver
+	failedOverAt atomic.Int64 // when failOver last closed connections, in Unix nanoseconds
 
 	authFailures gateway.AuthFailures
 
@@ -56,7 +56,7 @@ type Server struct {
 	listeners []net.Listener
 	conns     map[*client]struct{}
 	lastID    int64
-	open      sync.WaitGroup // counts conns
+	open      sync.WaitGroup // counts the goroutines of conns
 }
 
 // New returns a server that does not listen yet. Call it before the node loads its data.

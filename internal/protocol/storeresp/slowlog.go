@@ -39,8 +39,8 @@ func slowlogCommand() *redis.Command {
 }
 
 // adminRow returns the command table's entry for a subcommand that only admins may run, and that
-// takes an optional count. reply runs after the earlier commands have been executed, also in a
-// transaction.
+// takes an optional count. The function reply writes the reply. It is called only after all earlier
+// commands have been executed, even inside a transaction.
 func adminRow(name string, arity int, reply func(c *conn, count int64)) *redis.Command {
 	run := func(c *conn, count int64, err error) error {
 		if e := c.login.principal.CheckRole(operation.Admin); e != nil {

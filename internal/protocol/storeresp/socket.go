@@ -18,7 +18,8 @@ const (
 	writeTimeout = 10 * time.Second
 	minWriteRate = 256 << 10
 
-	// Bytes are read ahead in pieces. The first freeAheadBytes draw on no budget.
+	// Input is read ahead into buffers, called pieces, whose size is between these bounds. The first
+	// freeAheadBytes of a connection's pieces are not charged to a budget.
 	minPieceBytes, maxPieceBytes = 512, 64 << 10
 	freeAheadBytes               = 2 << 10
 
@@ -42,13 +43,13 @@ type socket struct {
 	readBy      time.Time   // the current read deadline
 
 	ahead      [][]byte // bytes that were read ahead, oldest first
-	aheadBytes int64    // the capacity of those pieces
+	aheadBytes int64    // the total capacity of the slices in ahead
 	aheadErr   error    // the read error that follows the bytes in ahead
 	claim      budget.Claim
 	readsAhead bool // the goroutine of readAhead runs
 
 	writeBy time.Time // when a stalled reply times out; zero if it has not stalled
-	loginBy time.Time // if not zero, the client has no role, and a stalled reply times out then
+	loginBy time.Time // the login deadline, which also bounds writes; zero after a login
 	stalled func()    // called before a write blocks
 
 	handshakePauses *pauses // nil outside the TLS handshake
@@ -145,7 +146,9 @@ func (s *socket) write(p []byte) (int, error) {
 // It calls ended if the connection ends or is interrupted. It also calls ended, with errBacklog, if
 // a backlog of input has waited for backlogTimeout.
 func (s *socket) readAhead(ended func(cause error)) (stop func()) {
-	if s.readsAhead { // already running: a message is being written during a blocking command
+	// Reading ahead may have begun already, if the write of a published message stalls during a
+	// blocking command.
+	if s.readsAhead {
 		return func() {}
 	}
 	s.readsAhead = true
@@ -197,7 +200,7 @@ func (s *socket) hasEnded() bool { return s.killed.Load() || sockets.InputEnded(
 func (s *socket) discard() {
 	s.ahead = nil
 	s.claim.Release()
-	s.SetIdle(true) // it may be closed for a new connection
+	s.SetIdle(true) // the node may close an idle connection to admit a new one
 	for buffer := make([]byte, 4<<10); ; {
 		if _, err := s.TCPConn.Read(buffer); err != nil {
 			return

@@ -41,8 +41,9 @@ func (c *conn) recordRefusal(limit redis.Limit, command string, subject func() r
 	}
 }
 
-// recordIfLimit calls recordRefusal for the current command if err is a refusal at a limit. It is
-// for the refusals that the connection itself makes.
+// recordIfLimit calls recordRefusal for the current command if err reports that a limit was
+// exceeded. It is for the limits that the connection checks itself, before a command reaches the
+// store.
 func (c *conn) recordIfLimit(arguments [][]byte, err error) {
 	if err == nil {
 		return

@@ -12,9 +12,9 @@ import (
 )
 
 // During a planned stop, clients get no error. At the master, the stop begins with a handover
-// (handover.go). Then the node hands out no more items, but serves all other commands for a while,
-// because workers record a job right after popping it, and lose the job if that write fails. A new
-// pop waits until its connection is closed, because a worker survives a close during a pop.
+// (handover.go). Then the node holds back new pops outside MULTI, but serves all other commands for
+// a while. Workers record a job right after popping it, and lose the job if that write fails. A pop
+// that is held back gets no reply, and its connection is closed later, which a worker survives.
 
 const (
 	stopGrace = time.Second
@@ -76,7 +76,8 @@ func (s *Server) handOver(ctx context.Context) {
 func (s *Server) transferLeadership(ctx context.Context) bool {
 	call := s.Gateway.NewCall(gateway.Caller{Principal: gateway.Trusted, InProcess: true})
 	defer call.Finish()
-	call.SetTimeout(2 * sentinel.MaxHandoverDelay) // half of it is for the clients of other nodes
+	// The leader may spend half of this timeout on preparing the clients of the other nodes.
+	call.SetTimeout(2 * sentinel.MaxHandoverDelay)
 	call.Operation = &anyCommand
 	_, e := call.Administer(ctx, api.AdminRequest{Op: api.AdminTransfer})
 	return e == nil || e.Outcome == gateway.Unknown
@@ -101,23 +102,25 @@ func (s *Server) interruptWhenQuiet(ctx context.Context) {
 			}
 			return ends
 		})
-		// Release the parked pops only after the first round of closes. A worker whose pop ends uses its
-		// other connections at once, so those connections are closed first.
+		// Release the pops that wait in park only after the first round of closes. A worker whose pop
+		// ends uses its other connections at once, and a close could then interrupt a command on one of
+		// them.
 		if s.endParking(); time.Since(began) > stopGrace/2 {
 			quiet = briefQuiet
 		}
 	}
 }
 
-// isSilentSince reports whether the client has sent nothing since c.received had the value
-// received. If the node has stalled, as under a CPU limit, a command may still wait in the kernel.
-// The kernel is checked first, so that a command which is read between the two checks has time to
-// be counted.
+// isSilentSince reports whether the client has sent nothing since the caller read its command
+// count. received is that count. The function also checks for unread input in the kernel, where
+// commands wait if the node has stalled, as under a CPU limit. That check comes first, so that a
+// command which leaves the kernel in the meantime has time to show in the count.
 func (c *client) isSilentSince(received int64) bool {
 	return !sockets.HasUnreadInput(c.socket.TCPConn) && c.received.Load() == received
 }
 
-// isBusy reports whether a connection or a return still needs the node.
+// isBusy reports whether a connection has yet to write its last reply, or popped items have yet to
+// be put back.
 func (s *Server) isBusy() bool {
 	return slices.ContainsFunc(s.connections(), func(c *client) bool { return !c.done.Load() }) ||
 		!s.returns.isIdle()

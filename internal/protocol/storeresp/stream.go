@@ -33,7 +33,8 @@ func (s *stream) handshake(port *Server) (refusal string, err error) {
 	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && port.Plain != nil:
-		// A pool may open a plain connection long before its first command.
+		// Treat a silent connection as one without TLS, because a pool may open it long before its first
+		// command.
 	case err != nil:
 		return "", err
 	case isTLS:

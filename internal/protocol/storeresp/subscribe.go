@@ -133,8 +133,8 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	call.SetAnyTimeout(p.timeout)
 	call.Operation, call.Encoded = &subscribeOperation, dispatch.Operations.Encode(nil, redis.Clock{})
 	e := c.retryThroughOutage(context.Background(), &call, p)
-	// A node with a full disk reads through the leader and may lag, so wait until it has applied the
-	// read's index.
+	// A node with a full disk forwards reads to the leader, so its own state may still lag. Wait until
+	// it has applied the log up to the read's index.
 	if e == nil {
 		_, e = call.Status(context.Background(), call.Result.Index)
 	}
@@ -205,7 +205,9 @@ func unsubscribe(c *conn, a [][]byte) error {
 		} else if s.usesHub() && s.feed.Remove(t) {
 			s.note(t, -1)
 		}
-		if !s.deliver() { // no message of the topic may follow its confirmation
+		// Deliver the queued messages first, because no message of a topic may follow the confirmation of
+		// its UNSUBSCRIBE.
+		if !s.deliver() {
 			break
 		}
 		s.confirm(name, &t)

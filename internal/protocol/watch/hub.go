@@ -96,10 +96,10 @@ func (h *Hub) Changed(changes []keyspace.Change) {
 	}
 }
 
-// Restored handles changes that are not known one by one, as after a snapshot or a flush. lastOp is
-// the op of the last change. Unless the hub has already seen that change, Restored drops the watch
-// history, ends the watchers that may have missed changes, and wakes all waiters, whose keys may be
-// gone.
+// Restored is called when the keys have changed without a list of the changes, as after a snapshot
+// or a flush. lastOp is the op of the last change. Unless the hub has already seen that change,
+// Restored drops the watch history, and ends the watchers that may have missed changes. It also
+// wakes all waiters, because their keys may be gone.
 func (h *Hub) Restored(lastOp uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,8 +22,8 @@ func positionOf(c *keyspace.Change) Position { return Position{c.Op, c.Part} }
 func (p Position) before(q Position) bool { return p.Op < q.Op || p.Op == q.Op && p.Part < q.Part }
 
 const (
-	// batchChanges is the target size of a batch. A batch of that size ends at the end of the current
-	// op, so an op is never split.
+	// batchChanges is the target number of changes in a batch. A batch grows beyond it to include all
+	// changes of its last op.
 	batchChanges = 64
 	// freeBytes is how much a watcher may hold without a claim on the budget. So a watcher with a
 	// small backlog is not ended when slow watchers of other keys have used up the budget.
@@ -42,10 +42,10 @@ type Watcher struct {
 
 	// Guarded by hub.mu.
 	sent      Position          // all changes up to here have been sent to the client
-	idle      bool              // no change after sent has the prefix
+	idle      bool              // no matching change follows the position sent
 	woken     bool              // a change has come since Next last read the history
 	ended     bool              // it has lost a change, or was closed
-	held      []keyspace.Change // changes after sent that have left the history
+	held      []keyspace.Change // unsent changes that have left the watch history
 	heldBytes int64
 	claim     budget.Claim
 }
@@ -94,7 +94,8 @@ func (w *Watcher) scan(
 			return false
 		}
 		if w.taken = positionOf(&c); w.matches(c.Key) {
-			batch = append(batch, c.Detached()) // a slow client may keep it for a long time
+			// Copy the change, so that a slow client does not keep other changes in memory with it.
+			batch = append(batch, c.Detached())
 		}
 		return true
 	}
@@ -129,8 +130,8 @@ func (w *Watcher) confirm() {
 	w.claim.Set(max(0, w.heldBytes-freeBytes))
 }
 
-// wake signals the new change c. An idle watcher has no matching change before c, so its position
-// moves to just before c.
+// wake signals the watcher that the matching change c has arrived. If the watcher was idle, it has
+// sent all earlier matching changes, so its position moves to just before c.
 func (w *Watcher) wake(c keyspace.Change) {
 	if w.idle {
 		w.sent, w.idle = Position{c.Op, c.Part - 1}, false

@@ -35,14 +35,14 @@ func (g *Gate) Begin(sendReplies func() error) (held <-chan struct{}) {
 	if h == nil {
 		return nil
 	}
-	// This write may continue a pipeline that paused just before the handover began, when the
-	// connection did not yet wait for the rest of a pipeline.
+	// A write in the first moments of a handover may be the rest of a pipeline whose first part was
+	// answered just before it. Outside a handover, a connection replies without waiting for the rest.
 	mayContinuePipeline := time.Since(h.began) < PipelineGap && g.answeredIn != h
 	if (continuesPipeline || mayContinuePipeline) && h.waitsForPipelines() {
 		return nil
 	}
 	if continuesPipeline {
-		_ = sendReplies() // an error also ends the connection's reads
+		_ = sendReplies() // if this fails, the connection's next read fails too
 	}
 	g.inFlight.Store(false)
 	return hold.Done()
@@ -60,8 +60,8 @@ func (g *Gate) BeginWoken() (held <-chan struct{}) {
 	return hold.Done()
 }
 
-// hold returns the handover that holds this connection's writes, and a context that ends when it
-// no longer does. Without such a handover it returns nil.
+// hold returns the handover that is holding back this connection's writes, and a context that ends
+// when the writes may run. It returns nil if the writes are not held back.
 func (g *Gate) hold() (*Handover, context.Context) {
 	h := g.sentinel.handover.Load()
 	if h == nil {
@@ -81,9 +81,10 @@ func (g *Gate) hold() (*Handover, context.Context) {
 // wait for an item, or when the connection ends.
 func (g *Gate) Withdraw() { g.inFlight.Store(false) }
 
-// AwaitsPipeline reports whether the connection must keep reading for PipelineGap before it sends
-// the replies to its writes. Commands that arrive in that time were sent without waiting for those
-// replies, so the client would resend them together with the writes.
+// AwaitsPipeline reports whether a handover requires the connection to keep reading for PipelineGap
+// before it sends the replies to its writes. Commands that arrive in that time belong to the same
+// pipeline. If the handover held them back, the client would resend the whole pipeline, including
+// the writes that were already applied.
 func (g *Gate) AwaitsPipeline() bool {
 	h := g.sentinel.handover.Load()
 	return h != nil && h.waitsForPipelines() && g.inFlight.Load()

@@ -11,12 +11,12 @@ import (
 const (
 	// MaxHandoverDelay is how long the change of the master waits for the writes in flight.
 	MaxHandoverDelay = 2 * time.Second
-	// maxLeaderDelay is how long the leader's repeated calls of PrepareTransfer, while it waits for
-	// other nodes, can extend a handover.
+	// maxLeaderDelay bounds how far the leader can extend a handover. The leader keeps calling
+	// PrepareTransfer while it waits for other nodes, and each call postpones the handover's timeout.
 	maxLeaderDelay = MaxHandoverDelay + time.Second
-	// maxPipelineDelay is how long after the start of a handover a pipeline that has begun may
-	// continue. The limit is for a client that never pauses, such as one that shares a connection
-	// between its callers.
+	// maxPipelineDelay is how long a handover lets an unfinished pipeline continue to write. Without
+	// this limit, a connection that never pauses, such as one that many callers share, would never be
+	// held back.
 	maxPipelineDelay = time.Second
 	// PipelineGap is the silence after which a pipeline counts as complete.
 	PipelineGap = 25 * time.Millisecond
@@ -32,18 +32,19 @@ const (
 type Handover struct {
 	began  time.Time
 	leader uint64            // the leader's ID when the handover began
-	master *api.MemberStatus // the master at that time; nil if there has been none
+	master *api.MemberStatus // the master when the handover began, or nil if there was none yet
 
 	ready      atomic.Bool  // the master may change now
 	askedAfter atomic.Int64 // the time.Duration from began to the last call of PrepareTransfer
 
-	// A connection's writes are held until one of these ends: holdsOld if it was open when the
-	// handover began, and otherwise holdsNew, which ends no later.
+	// Writes are held back until one of these contexts ends. holdsOld applies to the connections that
+	// were open when the handover began. holdsNew applies to newer connections, and may end earlier.
 	holdsOld, holdsNew context.Context
 	end, admitNew      func()
 }
 
-// waitsForPipelines reports whether a pipeline that has begun may still go on.
+// waitsForPipelines reports whether the handover still lets an unfinished pipeline run its
+// remaining writes.
 func (h *Handover) waitsForPipelines() bool {
 	return time.Since(h.began) < maxPipelineDelay && !h.ready.Load()
 }
@@ -75,7 +76,9 @@ func (s *Sentinel) BeginHandover() *Handover {
 	h.holdsOld, h.end = context.WithCancel(s.running)
 	h.holdsNew, h.admitNew = context.WithCancel(h.holdsOld)
 	s.handover.Store(h)
-	h.ready.Store(!s.node.HasClients()) // a client that connects later sees the handover
+	// Without clients, the master may change at once. The handover is already stored, so it holds back
+	// the writes of any client that connects later.
+	h.ready.Store(!s.node.HasClients())
 	go s.runHandover(h)
 	return h
 }
@@ -87,7 +90,7 @@ func (s *Sentinel) runHandover(h *Handover) {
 	h.ready.Store(true)
 	changed, isMaster := s.awaitChange(h)
 	h.ready.Store(false) // a further transfer needs a handover of its own
-	if isMaster {        // this node is the master, so new connections will stay
+	if isMaster {        // clients that connect to the new master will stay, so let them write
 		h.admitNew()
 	}
 	if changed {
@@ -109,9 +112,10 @@ func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	}
 }
 
-// awaitChange waits until there is a new master, or a master under a new leader. It reports whether
-// that has happened, and whether the master is this node. It gives up two election timeouts after
-// the leader's last call of PrepareTransfer, by which time the transfer has failed.
+// awaitChange waits until the master has changed, or the leader has changed and there is a master.
+// It reports whether that has happened, and whether the master is now this node. It assumes that
+// the transfer has failed, and gives up, two election timeouts after the leader's last call of
+// PrepareTransfer.
 func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
 	readyAfter := time.Since(h.began)
 	for sleep(h.holdsOld, handoverPollEvery) {

@@ -30,9 +30,9 @@ type Client struct {
 type View struct {
 	client Client
 	status api.Status
-	master *api.MemberStatus // or nil
-	// others are the other members that have the same kind of port as the client uses, a Redis port or
-	// a sentinel port. Their field RESP holds the address of that port.
+	master *api.MemberStatus // nil if there is no master to name
+	// others lists the other members that have the kind of port to which the client has connected: a
+	// Redis port or a sentinel port. In each entry, RESP is set to the address of that port.
 	others []api.MemberStatus
 }
 

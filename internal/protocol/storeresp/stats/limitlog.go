@@ -14,8 +14,9 @@ import (
 // continue.
 
 // A series is a run of refusals at one limit. It raises a warning once it has refusalsToWarn
-// refusals. It ends after seriesGap without a refusal, which is longer than the intervals of the
-// job libraries' periodic maintenance.
+// refusals, and ends after seriesGap without a refusal. seriesGap is longer than the intervals at
+// which job libraries run their periodic maintenance, so refusals of that maintenance form one
+// series.
 const (
 	refusalsToWarn = 3
 	seriesGap      = 2 * time.Minute

@@ -13,9 +13,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// Every node applies every write, so the store reports a slow operation regardless of the node or
-// protocol that accepted it. The Raft log holds neither the Redis command nor its client. The
-// connection that sent the operation adds both to the slow log's entry when it gets the result.
+// The store reports slow operations as it executes them, including writes that another node or
+// protocol has accepted. It does not know the Redis command or the client, which are not in the
+// Raft log. If a connection of this node sent the operation, it adds both to the entry afterwards
+// (Claim).
 
 // MaxSlowEntries is how many entries a SlowLog holds.
 const MaxSlowEntries = 128
@@ -48,7 +49,8 @@ var slowSeed = maphash.MakeSeed()
 // Micros returns a monotonic time in microseconds.
 func (*SlowLog) Micros() int64 { return time.Since(processStart).Microseconds() }
 
-// Slow adds an operation that the store has timed. It has no client yet.
+// Slow adds an entry for an operation that the store reports as slow. The entry has no client until
+// Claim sets one.
 func (l *SlowLog) Slow(o *execution.Operation, encoded []byte, micros int64) {
 	l.Add(SlowEntry{
 		Micros: micros, Subject: dispatch.SubjectOf(o, encoded), Sender: Sender{Command: o.Name},
@@ -82,7 +84,7 @@ func (l *SlowLog) Reset() {
 	l.entries = nil
 }
 
-// Claim attributes to client the entries that the client's request has caused. fromID is the result
+// Claim sets client as the sender of the entries that its request has caused. fromID is the result
 // of NextID at the request's start. operations yields each encoded operation of the request, with
 // the name of its command.
 func (l *SlowLog) Claim(fromID int64, client Sender, operations iter.Seq2[[]byte, string]) {
