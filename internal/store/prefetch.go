@@ -34,8 +34,9 @@ func (s *Store) Prefetch(requests []api.Request) (covered int) {
 	return covered
 }
 
-// firstName returns the first field of a command, which is usually a name. It also selects the
-// command's database, so Prefetch looks up all names in the database of the last command.
+// firstName returns the first field of a command, which is usually a name. As a side effect, it
+// selects the command's database. If the commands use different databases, Prefetch therefore looks
+// up all names in the last one.
 func (s *Store) firstName(command []byte) []byte {
 	database, command := operation.SplitDatabase(command)
 	s.x.Select(database)

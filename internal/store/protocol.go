@@ -20,9 +20,10 @@ type protocol struct {
 		x *execution.Execution, ctx *statemachine.Context, o *execution.Operation, reply *execution.Reply,
 	) statemachine.Outcome
 
-	// skipsEmptyOffers wakes blocked requests only for objects that still have items when the command
+	// skipsEmptyOffers drops the wake-ups (offers) for objects that are empty again when the command
 	// ends. In Redis, a blocked client does not notice items that a transaction pushes and pops.
-	// Imports need this check too, because the check also looks up the type of each object.
+	// Imports set it for a side effect: the check looks up each object's type, which decides which
+	// blocked requests are woken.
 	skipsEmptyOffers bool
 }
 
@@ -36,7 +37,8 @@ func newProtocols() protocols {
 	}
 }
 
-// of returns the protocol of an operation. An unknown operation is nil, and counts as native.
+// of returns the protocol of the operation o. If o is nil, which stands for an unknown operation,
+// it returns the native (HTTP) protocol.
 func (p *protocols) of(o *execution.Operation) *protocol {
 	switch {
 	case o != nil && execution.IsRedis(o):
@@ -85,7 +87,8 @@ func finishRedis(
 	reply.Kind = execution.KindOf(o)
 	outcome := chargeReply(x, reply)
 	outcome.Steps = x.Scripts.Steps
-	// After NOSCRIPT, the client retries with the script's text under the same idempotency key.
+	// After NOSCRIPT, the client retries with the script's text under the same idempotency key. So the
+	// NOSCRIPT reply is provisional: it must not be stored under that key.
 	outcome.Provisional = o.Scripted && reply.Code == execution.NoSuchKey
 	if ctx.PrefersRope && outcome.Refusal == statemachine.NotRefused && outcome.Cost > minRopeBytes {
 		outcome.LongReply = reply.Rope(minRopeBytes)
@@ -110,7 +113,8 @@ func finishRedisRead(
 	return outcome
 }
 
-// chargeReply adds the reply to the request's cost, and returns an outcome with the totals.
+// chargeReply adds the cost of the reply to the request's cost. It returns an outcome with the
+// total, which has a refusal if that total exceeds the allowance.
 func chargeReply(x *execution.Execution, reply *execution.Reply) statemachine.Outcome {
 	x.Cost += reply.Cost()
 	outcome := statemachine.Outcome{Cost: x.Cost, ExtraOps: x.ExtraOps}

@@ -10,9 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// neverAddsData reports whether a command skips the quota check (keyspace/quota.go). Putting a
-// popped item back only restores old data. The quota check updates replicated state, so a change of
-// this list needs a new cluster version.
+// neverAddsData reports whether a command skips the quota check (keyspace/quota.go). The list
+// includes Return, because putting popped items back only restores old data. The quota check
+// updates replicated state, so a change of this list needs a new cluster version.
 func neverAddsData(a operation.Argument) bool {
 	switch a.(type) {
 	case *native.Pop, *redis.PopAny, *native.Ack, *native.Cancel, *redis.DeleteMembers,
@@ -44,8 +44,9 @@ func (s *Store) ExemptByKind(cmd []byte) bool {
 	})
 }
 
-// allWritesPass reports whether passes returns true for the operation of cmd. For a transaction, it
-// must return true for every step that writes, in both branches.
+// allWritesPass reports whether passes returns true for the operation of cmd. If cmd is a
+// transaction, passes must return true for every step that writes. In an HTTP transaction, that
+// includes both Then and Else.
 func allWritesPass(cmd []byte, passes func(*execution.Operation) bool) bool {
 	o := WriteOf(cmd)
 	if o == nil || execution.KindOf(o) != native.KindTxn && execution.KindOf(o) != redis.KindExec {
@@ -77,7 +78,8 @@ func init() {
 	native.Operations.Of(native.Txn{}).FreesIf = addsNoData
 	dispatch.Operations.Of(dispatch.Exec{}).FreesIf = addsNoData
 	for _, o := range slices.Concat(native.Operations.All, dispatch.Operations.All) {
-		// A push always adds data, so at the quota its node refuses it before the log.
+		// A judged write enters the log even at the quota, and the store decides whether to refuse it. A
+		// push always adds data, so its node can refuse it before it enters the log.
 		o.Judged = execution.KindOf(o) != native.KindPush
 	}
 }

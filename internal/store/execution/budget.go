@@ -5,8 +5,9 @@ package execution
 //
 //   - An HTTP operation works first, and stops early when Fits or Overdrawn report a limit. If its
 //     cost exceeds the allowance, the store rolls it back.
-//   - A Redis operation can be part of a pipeline, which continues without it. So it calls
-//     ChargeWork and ChargeBytes before it changes anything. Call SetLimits first.
+//   - A Redis operation calls ChargeWork and ChargeBytes before it changes anything, because it can
+//     be part of a pipeline, which is not rolled back when one operation fails. Call SetLimits
+//     first.
 type Budget struct {
 	allowance int // the limit that the command's batch puts on Editor.Cost; 0 means no limit
 	limit     thresholds
@@ -18,8 +19,10 @@ type Budget struct {
 	CopiedBytes    int // the size of the stored values that the command has written again
 	memoryLeft     int // the bytes that the command may still allocate
 	returnedBytes  int // the size of the elements in a Redis reply
-	replyBytesLeft int // negative if the reply's first value alone exceeded the size limit
-	largestElement int // the size of the reply's largest element, if it may stretch; see Headroom
+	// replyBytesLeft is how many more bytes the reply may have. It is negative if the reply's first
+	// value alone exceeded the size limit.
+	replyBytesLeft int
+	largestElement int // the largest element so far, in bytes; tracked only if MayStretch
 	Scripts        Scripts
 
 	// OutOfMemory is set if the last charge for a copy or for memory exceeded the memory limit.
@@ -34,8 +37,8 @@ type Budget struct {
 	// AllOrNothing makes a pop fail at a limit, instead of taking fewer items than Redis would.
 	AllOrNothing bool
 
-	// Stream is set for a read of a frozen copy of the store. Such a read delays no entry, so its
-	// work and its reply have no limits.
+	// Stream is set for a read of a frozen copy of the store. Such a read does not delay the log, so
+	// its work and its reply have no limits.
 	Stream *Stream
 }
 
@@ -47,10 +50,11 @@ type Stream struct {
 
 // Limits describes how much a Redis request may use.
 type Limits struct {
-	// Cost is the base limit on Editor.Cost. The base limits on members, steps, copies and memory are
-	// proportional to it.
+	// Cost is the base limit on Editor.Cost: the amount that the request may use whatever the value of
+	// Steps. The base limits on members, steps, copies and memory are proportional to Cost.
 	Cost int
-	// Steps lets the request exceed the base limits on work while its total steps stay below Steps.
+	// Steps limits the request's total work, converted to steps. As long as the total is below Steps,
+	// the request may exceed the base limits on cost, members and steps.
 	Steps int
 	// MemoryBytes, unless it is 0, raises the base limits on memory and copies.
 	MemoryBytes int
@@ -62,22 +66,25 @@ type Limits struct {
 
 // thresholds holds the limits on the counters of a Budget. Charging never changes these limits.
 type thresholds struct {
-	// Work is allowed if it stays within the base limit of its unit, or else within totalSteps.
+	// Each unit of work (see WorkUnit) has a base limit. A request may exceed a base limit as long as
+	// all its work, converted to steps, stays below totalSteps.
 	baseCost, baseMembers, baseSteps int
 	totalSteps                       int
 
-	copiedBytes      int
-	unstretchedReply int // the reply's size limit before stretching; 0 forbids stretching
+	copiedBytes int
+	// unstretchedReply is the reply's size limit before it is raised for an oversized element (see
+	// Headroom). It is 0 if the limit may not be raised.
+	unstretchedReply int
 	scriptMemory     int // the memory limit of the running script, in bytes
 }
 
 const (
-	// costPerCopy converts the cost limit into the limit on copied bytes. Watchers receive each
-	// copied value, so a copy takes memory as well as time.
+	// costPerCopy divides the cost limit to give the limit on copied bytes. That limit is lower
+	// because a copy takes memory as well as time: watchers receive each copied value.
 	costPerCopy = 10
 
-	// CostPerMember converts the cost limit into the limit on touched members. A search in a large
-	// tree takes as long as copying this many bytes.
+	// CostPerMember divides the cost limit to give the limit on touched members. Finding one member in
+	// a large tree takes as long as copying this many bytes.
 	CostPerMember = 8192
 
 	// minMemory is the number of bytes that a write may allocate, however low max_script_bytes is.

@@ -1,7 +1,7 @@
 package execution
 
-// WorkUnit is a unit in which a command pays for CPU time. Each unit has its own base limit, and
-// all units convert to steps.
+// WorkUnit is a unit in which a command pays for CPU time. Each unit has a limit of its own (see
+// Limits), and all units convert to steps for the limit on the total.
 type WorkUnit uint8
 
 const (
@@ -35,8 +35,8 @@ const (
 	MemberSteps     = 40 // the steps for touching one member
 	returnSteps     = 4  // the steps for each element of a reply
 
-	// SearchCost is added to the cost for each touched member, so that a batch holds only a few
-	// commands that reach the limit on members.
+	// SearchCost is added to Editor.Cost for each touched member. A batch has a limit on its cost, so
+	// one batch can run only a few commands that touch the maximum number of members.
 	SearchCost = 128
 )
 

@@ -25,11 +25,13 @@ type Execution struct {
 	Object      ObjectInfo // memory for Reply.Object of the current operation
 	StepReplies Values     // the encoded replies to the steps of a Redis transaction
 	StepDecoder Decoder
-	Strings     codec.Strings // allocates names and members, which the keyspace then copies
-	Interpreter any           // the Lua interpreter; nil until a script runs
+	// Strings converts names and members to strings with few allocations. The keyspace copies the
+	// strings that it stores.
+	Strings     codec.Strings
+	Interpreter any // the Lua interpreter; nil until a script runs
 	Stopwatch   Stopwatch
 
-	// LongReply replaces the reply to a transaction whose results are too long for a single byte
+	// LongReply replaces the reply to an HTTP transaction whose results are too long for a single byte
 	// slice. It holds the encoded reply in pieces.
 	LongReply *api.Rope
 }
@@ -70,7 +72,8 @@ func (x *Execution) End() {
 }
 
 // Missing returns the reply code for an operation that has not found an object of its type under
-// name. The code is WrongType if the name holds another type, and otherwise the argument nothing.
+// name. If the name holds another type, that code is WrongType. If the name is absent, it is the
+// code passed in the parameter `nothing`.
 func (x *Execution) Missing(name string, nothing Code) Code {
 	if x.Taken(name) {
 		return WrongType

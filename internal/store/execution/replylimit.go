@@ -34,7 +34,8 @@ func (x *Execution) chargeReplyElement(bytes int) bool {
 		x.steps += returnSteps + bytes/CostPerStep
 	}
 	if x.Overdrawn(x.returnedBytes) {
-		// Leave the command overdrawn, so that it is refused and retried with a higher allowance.
+		// Add the reply's bytes to the cost, so that the store also sees that the allowance is exceeded.
+		// The command is then refused, and retried with a higher allowance.
 		x.Cost += x.returnedBytes
 		return false
 	}
@@ -61,8 +62,9 @@ func (x *Execution) EmitJoined(r *Reply, head, tail string) bool {
 	return true
 }
 
-// Headroom is the number of bytes for the rest of a reply whose limit was raised ("stretched") to
-// fit one large element. Changing it needs a cluster version.
+// Headroom is the space, in bytes, that a reply has besides one oversized element. Raising the
+// reply's limit to fit such an element is called stretching. Changing Headroom needs a cluster
+// version.
 //
 // All stored data must be readable, but a stream entry or an item can exceed the limit on a reply:
 // an entry has many values, and the settings may have been lowered since the write. So the limit
@@ -70,9 +72,9 @@ func (x *Execution) EmitJoined(r *Reply, head, tail string) bool {
 // any size, but never two oversized elements.
 const Headroom = 1 << 20
 
-// AllowStretch lets the reply stretch beyond replyLimit, until the next call of SetLimits or
-// BeginInScript. replyLimit must be at least Headroom, and Room must return the unused part of
-// replyLimit.
+// AllowStretch lets the reply exceed replyLimit for one oversized element (see Headroom), until the
+// next call of SetLimits or BeginInScript. replyLimit must be at least Headroom. It must also be
+// the limit in force, so that Room returns its unused part.
 func (b *Budget) AllowStretch(replyLimit int) {
 	b.limit.unstretchedReply = replyLimit
 	b.largestElement = 0
@@ -92,11 +94,13 @@ func (b *Budget) Stretch(bytes int) {
 	b.largestElement = bytes
 }
 
-// LargestElement returns the size of the largest element of a reply that may stretch.
+// LargestElement returns the size of the reply's largest element so far. The size is tracked only
+// if MayStretch is true.
 func (b *Budget) LargestElement() int { return b.largestElement }
 
-// SpareRoom returns the bytes available for optional elements, as in a read with COUNT. It reserves
-// Headroom for the rest of a MULTI. In a script it also reserves half of the script's memory.
+// SpareRoom returns the bytes available for elements that the reply may omit, such as further
+// entries of a read with COUNT. It leaves Headroom bytes for the rest of a MULTI. In a script it
+// also leaves half of the script's memory free.
 func (b *Budget) SpareRoom() int {
 	spare := b.replyBytesLeft - Headroom
 	if b.InScript {

@@ -2,16 +2,20 @@ package execution
 
 // Scripts holds the state and the counters that the scripts of one request share.
 type Scripts struct {
-	// Trial marks a first attempt with few steps, which cannot delay other clients for long.
+	// Trial is set during the first attempt at a request, whose low step limit keeps it from delaying
+	// other clients for long.
 	Trial bool
-	// TrialExceeded is set when a trial reaches a limit. The store then refuses a write as a whole,
-	// ends a pipeline before the script, or runs a read again on a frozen copy.
+	// TrialExceeded is set when a trial reaches a limit. A write is then refused as a whole. A
+	// pipeline ends before the script that reached the limit. A read runs again on a frozen copy of
+	// the store.
 	TrialExceeded bool
 	// Changed is set if the last script has changed the store.
 	Changed bool
 
-	Steps       int64 // the steps of all scripts, including their compilation
-	SharedSteps int64 // the steps that count towards the limit which the scripts of a MULTI share
+	Steps int64 // the steps of all scripts, including their compilation
+	// SharedSteps counts the steps that the scripts have used beyond a small number that each script
+	// has for itself. The scripts of a MULTI share one limit on these steps.
+	SharedSteps int64
 	Written     int64 // the bytes that the scripts have written
 
 	RandomDraws uint64 // counts random commands, even outside scripts, so that each gets a new seed

@@ -5,15 +5,16 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// Taken holds the metadata that a Redis pop has removed from the store along with the values in its
-// reply. If the values reach no client, the node needs it to put them back as they were.
+// Taken holds the metadata of the values that a Redis pop has removed. If the values reach no
+// client, the node needs this metadata to put them back as they were.
 type Taken struct {
 	Expires uint64     // the key's deadline in log time; 0: it had none
 	Emptied bool       // the key had a deadline, and this pop has removed its last element
-	Jobs    []TakenJob // sorted by Index; a plain item has no entry
+	Jobs    []TakenJob // sorted by Index; only the items with job metadata or deliveries
 }
 
-// TakenJob describes an item that has been delayed or reserved before.
+// TakenJob holds the job metadata and the delivery count of one popped item. An item has these if
+// it has been delayed or reserved before, or has a unique name.
 type TakenJob struct {
 	Index      uint64 // the item's position among the popped items
 	Deliveries uint64

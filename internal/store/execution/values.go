@@ -9,7 +9,7 @@ const maxKeptValues = 1024
 // Values holds Reply.Values until the reply is encoded, in memory that is reused.
 type Values struct {
 	All    [][]byte
-	memory []byte // one buffer for the values, up to MaxKeptBytes; the rest are allocated singly
+	memory []byte // holds the values, up to MaxKeptBytes; further ones get their own slices
 }
 
 // Add adds a copy of an item.
@@ -57,7 +57,7 @@ func (v *Values) Reset() {
 	if len(v.All) == 0 {
 		return
 	}
-	if len(v.All) == 1 { // the usual case, for which clear is slow
+	if len(v.All) == 1 { // in this usual case, an assignment is faster than clear
 		v.All[0] = nil
 	} else {
 		clear(v.All)

@@ -68,7 +68,7 @@ func (c *BitField) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.Overflow))
 }
 
-// Valid reports whether all parameters of the bit field are in range.
+// Valid reports whether the offset and the width of the bit field are in range.
 func (c *BitField) Valid() bool {
 	return c.Offset <= MaxBitOffset && c.Bits > 0 && (c.Bits < 64 || c.Bits == 64 && c.Signed)
 }
@@ -113,7 +113,7 @@ func (c *BitField) next(old int64) (n int64, ok bool) {
 	if c.Signed {
 		least = -1 << (c.Bits - 1)
 	}
-	if down && (c.Signed || c.Action == IncrBits) { // an unsigned SET takes its operand as unsigned
+	if down && (c.Signed || c.Action == IncrBits) { // to an unsigned SET, a negative operand is huge
 		return least, true
 	}
 	return c.wrap(least - 1), true

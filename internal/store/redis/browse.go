@@ -154,8 +154,8 @@ func readObject(x *Execution, _ *statemachine.Context, q ReadObject) Reply {
 	return Reply{Size: o.Size, Page: p}
 }
 
-// beginning cuts text to one byte more than a preview holds, so that a caller can still detect that
-// the text is too long.
+// beginning returns at most the first MemberPreviewBytes+1 bytes of text. The extra byte lets the
+// caller detect that the text is too long for a preview.
 func beginning[T string | []byte](text T) T { return text[:min(len(text), MemberPreviewBytes+1)] }
 
 func previewMember(member, value string) (row execution.Row) {

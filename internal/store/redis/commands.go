@@ -20,7 +20,8 @@ type Command struct {
 	// Since is the first cluster version in which scripts can call the command. Before it, they treat
 	// the command as unknown. It is 0 for the commands that scripts have always had.
 	Since uint64
-	// HasHandler is set if the command parses its arguments when it is executed, not in its plan.
+	// HasHandler is set if a checked.Handler implements the command. A handler parses the arguments
+	// when the command is executed, not when it is planned.
 	HasHandler bool
 	findKeys   KeyFinder // may be nil
 }
@@ -66,10 +67,10 @@ const (
 	Reads Flags = 1 << iota
 	Writes
 	Blocking
-	Public     // it needs no token
-	NotInMulti // it is refused in a transaction
+	Public     // the command needs no token
+	NotInMulti // the command is refused in a transaction
 	NotInScript
-	Frees // its handler adds no data, so it is accepted with a full disk or heap
+	Frees // the command's handler adds no data, so it is accepted with a full disk or heap
 )
 
 var flagNames = []string{"readonly", "write", "blocking", "no_auth", "no_multi", "noscript"}
@@ -94,7 +95,7 @@ func Row(name string, arity int, f Flags, keys KeyPositions, plan PlanFunc) *Com
 	return &Command{Name: name, Arity: arity, Flags: f, Keys: keys, Plan: plan}
 }
 
-// Container returns a command that has only subcommands. It takes its Since from the first
+// Container returns a command that has only subcommands. Its field Since is copied from the first
 // subcommand.
 func Container(name string, subcommands ...*Command) *Command {
 	return &Command{Name: name, Arity: -2, Subcommands: subcommands, Since: subcommands[0].Since}
@@ -222,7 +223,7 @@ func (c *Command) Describe(w *resp.Writer) {
 		w.Integer(n)
 	}
 	w.Set(0) // ACL categories
-	w.Set(0) // tips
+	w.Set(0) // command tips (hints for clients and proxies)
 	w.Set(0) // key specifications
 	w.Array(len(c.Subcommands))
 	for _, sub := range c.Subcommands {

@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
-// Kind 105 is reserved for the prefix that selects an operation's database; see
-// operation.AppendDatabase.
+// kindFlushAll is the kind of FlushAll. The kind before it, 105, is reserved for the prefix that
+// selects an operation's database; see operation.AppendDatabase.
 const kindFlushAll execution.Kind = 106
 
 // DatabaseOperations holds the operations that act on all databases at once.
@@ -35,8 +35,8 @@ func ParseDatabase(argument []byte) (int, error) {
 // FlushAll is a Flush of every database.
 type FlushAll struct{ Flush }
 
-// allDatabasesCost is the cost of visiting every database. Charging it limits how many such
-// commands one transaction can run.
+// allDatabasesCost is the cost of visiting every database. FlushAll pays it even if the databases
+// are empty, which limits how often one transaction can run FLUSHALL.
 const allDatabasesCost = operation.Databases << 11
 
 func flushAll(x *Execution, _ *statemachine.Context, _ FlushAll) Reply {

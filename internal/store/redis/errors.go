@@ -61,8 +61,8 @@ func Excerpt(argument []byte) string {
 	return string(argument[:min(len(argument), maxExcerptBytes)])
 }
 
-// Lowered returns an argument in lower case. It first cuts the argument to maxExcerptBytes, because
-// a longer one is too long to be a keyword or a pattern of keywords.
+// Lowered returns the first maxExcerptBytes of an argument in lower case. Callers compare the
+// result with keywords, and no keyword or pattern of keywords is that long.
 func Lowered(argument []byte) string { return strings.ToLower(Excerpt(argument)) }
 
 func unknownCommand(name []byte, arguments [][]byte) error {

@@ -39,10 +39,10 @@ type Replies interface {
 	ChargeElements()
 	// Each writes the elements of the last reply.
 	Each(w ReplyWriter, write func(ReplyWriter, []byte))
-	// LogTime returns the leader's log time at a read, if that is known, and otherwise 0.
+	// LogTime returns the leader's log time when it confirmed the read, or 0 if that is not known.
 	LogTime() uint64
-	// Calendar returns the leader's wall-clock time at log time 0, in Unix ms, if a read has received
-	// that correction (api.ReadResult.Calendar). Otherwise it returns 0.
+	// Calendar returns the Unix time in ms that corresponds to log time 0, if the leader has sent a
+	// corrected value with the read (api.ReadResult.Calendar). Otherwise it returns 0.
 	Calendar() uint64
 	// Receivers returns how many subscriptions at this node match the message that the last step has
 	// published.
@@ -68,8 +68,8 @@ func (f *Formatter) Next() (r *Reply) {
 func (f *Formatter) Left() int { return f.Replies.Left() }
 
 // ChargeElements charges for the elements of the last reply. A Format that will call Each must call
-// it before its first write. A script pays for all elements before it pays for any Lua value, and
-// that order decides which limit the script reaches.
+// ChargeElements before it writes anything. The order matters in a script, where each write creates
+// a Lua value that is charged too: it decides which limit the script reaches first.
 func (f *Formatter) ChargeElements() { f.Replies.ChargeElements() }
 
 // Each writes the elements of the last reply.
@@ -82,7 +82,7 @@ func (f *Formatter) ElementArray(write func(ReplyWriter, []byte)) {
 	f.Each(write)
 }
 
-// Failed writes the error in a reply, and reports whether there was one. An absent name or an unmet
+// Failed reports whether r is an error, and if so writes its message. An absent name or an unmet
 // condition is not an error.
 func (f *Formatter) Failed(r *Reply) bool {
 	text := StoreErrors[r.Code]

@@ -6,8 +6,8 @@ import "bytes"
 // names, it bounds the time of one match.
 const MaxPatternBytes = 2048
 
-// maxMatchSteps is enough to match any pattern against any name. It may not be enough for a string
-// that is longer than a name can be.
+// maxMatchSteps is enough steps for matchGlob to match any pattern against any name. A member of a
+// hash or a set can be longer than a name, and so may need more.
 const maxMatchSteps = 8 << 20
 
 // matchGlob reports whether name matches a Redis glob pattern, and how many steps the match took.
@@ -20,7 +20,7 @@ func matchGlob(pattern []byte, name string, maxSteps int) (matches bool, steps i
 		return false, 0
 	}
 	p, n := 0, 0
-	afterStar, starTo := -1, 0 // where to resume in the pattern and the name after the last *
+	afterStar, starTo := -1, 0 // the positions in pattern and in name to which the search backtracks
 	for n < len(name) {
 		length, ok := 1, false
 		if p < len(pattern) && pattern[p] == '*' {

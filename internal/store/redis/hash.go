@@ -23,7 +23,8 @@ var hashOperations = SinceVersion(api.TypesSince,
 	DeclareWrite(kindIncrField, "incrField", incrField, 0),
 )
 
-// SetMembers adds members to a hash or a set, or creates it. Reply.Size is how many are new.
+// SetMembers adds members to a hash or a set, which it creates if necessary. Reply.Size is the
+// number of new members.
 type SetMembers struct {
 	Typed
 	Elements [][]byte // the members; in a hash, each is followed by its value
@@ -126,7 +127,7 @@ const listedPerTouch = 4
 type IncrField struct {
 	Name, Field string
 	By          []byte
-	Float       bool // otherwise both numbers must be integers
+	Float       bool // add as floats; if false, the field's value and By must be integers
 }
 
 // Record encodes or decodes the operation's arguments.

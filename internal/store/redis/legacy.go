@@ -24,8 +24,9 @@ func removeRanksV5(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	return execution.OK
 }
 
-// rebuildWithout removes the ranks s by rebuilding d from its other members. It charges only for
-// those members, so that one command can trim a huge object to a few members.
+// rebuildWithout removes the members whose ranks are in s, by rebuilding d from the remaining
+// members. It charges only for the remaining members, so that one command can trim a huge object to
+// a few members.
 func rebuildWithout(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	if !x.ChargeWork(execution.Members, TreeCount(d)*(d.Len()-s.len())) {
 		return execution.TooManyMembers

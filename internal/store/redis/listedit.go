@@ -8,10 +8,10 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// The prices of an item from cluster version api.RefusalsSince on.
+// These are the prices of searching and editing a list, from cluster version api.RefusalsSince on.
 const (
-	comparedCost  = 8 // per item that a search visits, plus its bytes if the lengths are equal
-	bulkMoveSteps = 2 // in place of MoveSteps; see keyspace.Editor.EditsInBulk
+	comparedCost  = 8 // the cost of each visited item; its bytes are added if they are compared
+	bulkMoveSteps = 2 // the steps for each item moved in bulk; see keyspace.Editor.EditsInBulk
 
 	maxUnpaidCost = 4096 // a search adds up this much cost before it charges the budget
 )
@@ -49,8 +49,9 @@ func chargeItems(
 	return true
 }
 
-// edit charges for the change c, and applies it to k. c.Skip must count from the top, but edit
-// works from the end of the list that is nearer to the change.
+// edit charges for the change c, and applies it to k. The caller must count c.Skip from the top of
+// the list. If the change is nearer to the bottom, edit converts c to start from there, so that
+// fewer items move.
 func edit(x *Execution, k *keyspace.List, c keyspace.Edit) Reply {
 	if below := k.Size() - c.Skip - c.Count; below < c.Skip {
 		c.End, c.Skip = keyspace.Bottom, below
@@ -270,7 +271,8 @@ func insertItem(x *Execution, ctx *statemachine.Context, c Insert) Reply {
 	}
 	r := edit(x, k, keyspace.Edit{Skip: offset, Value: c.Value, Insert: true})
 	if r.Code == execution.OK && x.Rules.InsertOffers {
-		// The list was not empty, but its items may have woken too few blocked requests.
+		// Wake a blocked request for the new item. Although the list was not empty, more requests may be
+		// blocked than its earlier items have woken.
 		x.Offer(k.Name(), 1)
 	}
 	return r

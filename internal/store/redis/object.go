@@ -76,7 +76,7 @@ const (
 	Never     ExpiryMode = iota
 	Unchanged            // the name keeps its deadline
 	After                // Ms from now
-	At                   // at the Unix time Ms, measured against statemachine.Context.Now
+	At                   // at the Unix time Ms, according to the wall clock in the log (Context.Now)
 )
 
 // Record encodes or decodes the expiry.

@@ -41,15 +41,15 @@ type Plan struct {
 	// ValuePerStep is set if the reply is an array with the value of each step, as for MGET.
 	ValuePerStep bool
 
-	Blocks bool  // the command waits until there is an item, if MayBlock
+	Blocks bool  // wait until there is an item; applies only if MayBlock is true
 	WaitMs int64 // the timeout of a command that blocks
 	// Destination is the list to which a blocking move, such as BLMOVE, will push, or "". See
 	// FailAfterShortWait.
 	Destination string
-	// FollowUp plans the follow-up call of a command that may need several calls; it may be nil. The
-	// connection executes the plan's step in a call of its own, and then passes an empty plan to
-	// FollowUp. FollowUp adds a step if Format has not written a reply yet. It is set only if
-	// MayBlock.
+	// FollowUp is set for a command that may need several requests to the store, such as a blocking
+	// XREAD, and only if MayBlock is true. The connection executes the plan's step as a request of its
+	// own, and then calls FollowUp with an empty plan. If Format has not written the reply yet,
+	// FollowUp adds the next step to that plan.
 	FollowUp func(*Plan)
 }
 
@@ -57,8 +57,8 @@ type Plan struct {
 type Parser struct {
 	Name string // the command's name, in lower case
 	// Err is the first error of the Parser's methods, so that a caller needs only one check. A
-	// ReplyError becomes the command's reply. Any other error rejects the command before it is
-	// queued.
+	// ReplyError becomes the command's reply. Any other error rejects the command at once, so that a
+	// MULTI does not queue it.
 	Err error
 
 	Strings *codec.Strings // allocates the strings of a script in chunks; nil for a connection
@@ -147,8 +147,9 @@ func lowerASCII(b byte) byte {
 	return b
 }
 
-// ScriptCache holds the scripts of read-only tokens, which cannot store scripts through the
-// log. It belongs to one node. Only queries depend on it.
+// ScriptCache holds the scripts that clients with read-only tokens have loaded, because these
+// clients cannot store scripts through the log. Each node has its own cache, which is not
+// replicated, so only reads may depend on it.
 type ScriptCache interface {
 	Load(digest string, text []byte) error
 	Get(digest string) (text []byte, found bool)
@@ -174,9 +175,9 @@ func newMoveFormat(timedOut func(ReplyWriter)) Format {
 	}
 }
 
-// DoomedWaitMs is how long a blocking move waits if its destination is not a list. Redis would wait
-// until an item arrives, and then fail. Here another client may take that item first, so a long
-// wait could hide the error.
+// DoomedWaitMs is how long a blocking move waits before it fails, if its destination is not a list.
+// Redis would wait until an item arrives in the source, and fail only then. Here another client may
+// take that item first, so a move that kept waiting might never report the error.
 const DoomedWaitMs = 1000
 
 // FailAfterShortWait makes a blocking move time out after DoomedWaitMs, with the error WRONGTYPE.

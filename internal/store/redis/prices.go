@@ -19,35 +19,37 @@ const (
 )
 
 // These prices apply under Rules.StepPrices, to work and memory that Editor.Cost does not cover. A
-// limit on steps bounds the running time only if all steps take a similar time, so `make prices`
+// command pays before it does the work. Each charge function below, except ChargeParsing, reports
+// whether the command may go on. In the comments, a returned item is an item that was delivered,
+// and has come back to its list.
+//
+// A limit on steps bounds the running time only if all steps take a similar time. So `make prices`
 // (BenchmarkWorstInputs) fails if a command's time per step is over ten times that of an empty Lua
-// loop. A command pays before it does the work. Each charge function below, except ChargeParsing,
-// reports whether the command may go on. A returned item is an item that was delivered, and has
-// come back to its list.
+// loop.
 const (
 	NameSteps     = 120  // for each name that a command sets, deletes or gives a deadline
 	LookUpSteps   = 20   // for each name that DEL does not find, and each digest of SCRIPT EXISTS
 	deliverySteps = 150  // for each lease or returned item that is deleted or moved
-	PageSteps     = 1000 // for starting a scan, which merges the first names of each type
-	StoreSteps    = 40   // for each tree to which a STORE command adds a member
-	SourceSteps   = 40   // for each set that is combined, because a packed set is copied
+	PageSteps     = 1000 // for starting a scan, which must find the first name of each type
+	StoreSteps    = 40   // for each member that a STORE command adds, per tree (see TreeCount)
+	SourceSteps   = 40   // for each input of a set operation, which copies small (packed) sets
 	VisitSteps    = 10   // for each name that a scan visits; see also chargeVisit
 	SortSteps     = 40   // for each member that ZUNION, ZINTER or ZDIFF returns
 	drawSteps     = 80   // for each member of SPOP
-	turnSteps     = 600  // for each job that enters its list on a group turn; see chargeTurns
+	turnSteps     = 600  // for each next job of a job group that enters a list; see chargeTurns
 
-	runsPerStep = 3 // one step pays for copying this many runs; see chargeNewRuns
+	runsPerStep = 3 // one step pays for copying this many arrival times; see chargeNewRuns
 
 	// A tree with more than cachedMembers members does not fit into the CPU cache, so each change of
 	// it costs uncachedSteps extra.
 	cachedMembers = 4096
 	uncachedSteps = 30
 
-	memberBytes    = 80  // for each tree to which a member is added, besides its content
-	DrawBytes      = 48  // for each distinct random member, until the command ends
+	memberBytes    = 80  // for each new member, per tree (see TreeCount), besides its content
+	DrawBytes      = 48  // for each member of a random sample without repetitions
 	sourceBytes    = 160 // for each input of ZUNION, ZINTER or ZDIFF, until the command ends
 	SortBytes      = 128 // for each member that ZUNION, ZINTER or ZDIFF holds for its reply
-	GroupCopyBytes = 384 // for a copied consumer group or consumer, plus a pending entry's price
+	GroupCopyBytes = 384 // for each consumer group or consumer that COPY copies, plus PendingBytes
 )
 
 // SurchargeOf returns the steps that an operation costs in a script or a MULTI, in addition to its
@@ -71,8 +73,8 @@ func chargeChange(x *Execution, d *keyspace.Dict, members int) bool {
 		x.ChargeWork(execution.Steps, members*TreeCount(d)*uncachedSteps)
 }
 
-// chargeAdd charges like chargeChange, plus the memory for new members. Their content is free,
-// because the size of the request bounds it.
+// chargeAdd charges like chargeChange, plus a fixed amount of memory for each new member. It does
+// not charge for the members' own bytes, because the size of the request bounds them.
 func chargeAdd(x *Execution, d *keyspace.Dict, members int) bool {
 	return chargeChange(x, d, members) &&
 		x.ChargeBytes(execution.Stored, members*TreeCount(d)*memberBytes)
@@ -86,23 +88,24 @@ func ChargeStore(x *Execution, result *keyspace.Dict, bytes int) bool {
 		x.ChargeWork(execution.Steps, trees*StoreSteps)
 }
 
-// ChargeRemoval charges for deleting, replacing or renaming an object. Only a list has a price: the
-// command must visit the list's leases and returned items.
+// ChargeRemoval charges for deleting, replacing or renaming an object. This is free except for a
+// list, where the command must visit each lease, and each item that has come back from a lease.
 func ChargeRemoval(x *Execution, o *keyspace.Object) bool {
 	return o.List == nil || x.ChargeWork(execution.Steps, x.DeliveryRows(o.Name)*deliverySteps)
 }
 
-// chargeDeliveries charges for the delivery records of items that are taken from a list. An item
-// may have such a record if it was delivered before. A unique name counts as another record.
+// chargeDeliveries charges for the extra records that must be updated when the given number of
+// items leave the list k. An item may have one record of its earlier deliveries, and another for
+// its unique name.
 func chargeDeliveries(x *Execution, k *keyspace.List, items uint64) bool {
 	returned := k.Slots() + k.JobRows() + x.ReturnedItems(k.Name(), int(items))
 	records := min(returned, int(items)) + min(k.WaitingNames(), int(items))
 	return x.ChargeWork(execution.Steps, records*deliverySteps)
 }
 
-// chargeTurns charges for the group turns that the edit c causes: when it removes the job of a job
-// group, the group's next parked job enters the list. That job is written again, and may be far
-// larger than the removed one.
+// chargeTurns charges for the jobs that enter the list k because of the edit c. Removing a job of a
+// job group lets the group's next job, which was held back (parked), enter the list. That job is
+// copied, and may be far larger than the removed one.
 func chargeTurns(x *Execution, k *keyspace.List, c keyspace.Edit) bool {
 	if k.Parked() == 0 {
 		return true
@@ -132,7 +135,8 @@ func chargeJobRewrite(x *Execution, k *keyspace.List) bool {
 			x.ChargeBytes(execution.Stored, bytes)
 }
 
-// chargeVisit charges for one more item of a search, if the list keeps returned items in a tree.
+// chargeVisit charges extra for visiting one item of k during a search. The charge applies only if
+// k has return slots, because it then keeps the items that have come back from leases in a tree.
 func chargeVisit(x *Execution, k *keyspace.List) bool {
 	return k.Slots() == 0 || x.ChargeWork(execution.Steps, VisitSteps)
 }

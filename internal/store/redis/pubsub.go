@@ -24,8 +24,8 @@ var ErrLongChannel = ReplyError(fmt.Sprintf("ERR a channel may have at most %d b
 	MaxChannelBytes))
 
 // SentinelChannels are the channels of Redis Sentinel's events. Clients learn the address of their
-// server from these channels, so publishing to them is forbidden. The list is part of cluster
-// version 5.
+// server from these channels, so publishing to them is forbidden. Cluster version 5 has fixed this
+// list, so changing it needs a new version.
 var SentinelChannels = strings.Fields(`+switch-master +reset-master +sdown -sdown +odown -odown
 	+slave +replica +sentinel -dup-sentinel +reboot +role-change -role-change +new-epoch +tilt -tilt
 	+monitor -monitor +set +try-failover +vote-for-leader +elected-leader +selected-slave
@@ -55,7 +55,8 @@ func (c *Publish) Record(r *codec.Record) {
 	r.Bytes(&c.Payload)
 }
 
-// Fields returns the channel, to which a token's prefix applies.
+// Fields declares the channel as the operation's name, so that it is checked against the prefix of
+// the caller's token.
 func (c *Publish) Fields() []operation.Field { return onlyName(&c.Channel) }
 
 func publish(x *Execution, ctx *statemachine.Context, c Publish) Reply {

@@ -10,8 +10,8 @@ type Ranks struct{ From, To int }
 
 func (s Ranks) len() int { return max(s.To-s.From, 0) }
 
-// Page skips skip ranks of s, and returns at most count of the following ranks. It counts from the
-// low end, or from the high end if reverse is true.
+// Page returns a part of s: it omits the first skip ranks, and keeps at most count of the rest. It
+// counts from the low end, or from the high end if reverse is true.
 func (s Ranks) Page(skip, count uint64, reverse bool) Ranks {
 	skip = min(skip, uint64(s.len()))
 	count = min(count, uint64(s.len())-skip)
@@ -60,8 +60,9 @@ func Walk(d *keyspace.Dict, s Ranks, reverse bool, visit func(member, value stri
 // removeRanks removes the members of d with ranks in s, or none if that would exceed a limit. If it
 // is cheaper, it rebuilds d from the remaining members. The caller must save d.
 //
-// A removed member is charged as one search, even in a sorted set with its two trees. Removing its
-// neighbour has already loaded the path through the tree of scores into the CPU cache.
+// Each removed member is charged as one tree search, although a sorted set has two trees. The
+// search in the tree of scores is nearly free: the removed members are neighbours there, so the
+// path is already in the CPU cache.
 func removeRanks(x *Execution, d *keyspace.Dict, s Ranks) execution.Code {
 	pay := func(member, _ string) bool { return x.ChargeWork(execution.Cost, len(member)) }
 	searches := s.len()

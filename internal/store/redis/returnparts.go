@@ -14,15 +14,17 @@ import (
 
 const (
 	// maxReturnBytes limits the size of one Return, unless it has only one item. Each element counts
-	// at least elementBytes, so a Return also stays within MaxMembers.
+	// as at least elementBytes, so this limit also keeps the number of elements below MaxMembers.
 	maxReturnBytes = 512 << 10
 	elementBytes   = 32
 
-	// If a Return reaches a limit on its work, it drops the affected items. Before
-	// api.ReturnDetailsSince, those limits are low in a full log entry (trial.go). So in those
-	// versions a Return has at most maxTrialUnits units of work (see Popped.units), which take under
-	// 200,000 steps. If max-script-steps is below ampleSteps, it has at most minTrialUnits, which fit
-	// into the base limits and need no steps.
+	// A Return that reaches a limit on its work drops the affected items, so it must stay within the
+	// limits. Before api.ReturnDetailsSince, they are low if the log entry has used up its steps
+	// (trial.go). In those versions, the units of work (Popped.units) of one Return are therefore
+	// capped.
+	//
+	// The usual cap is maxTrialUnits, which takes under 200,000 steps. If max-script-steps is below
+	// ampleSteps, the cap is minTrialUnits, which is allowed however low that setting is.
 	maxTrialUnits = 1024
 	minTrialUnits = maxFullEntryCost / execution.CostPerMember / sortedTrees
 	ampleSteps    = 1 << 20
@@ -40,8 +42,8 @@ func maxUnits(version uint64, settings api.Settings) int {
 	return maxTrialUnits
 }
 
-// units measures the work of putting the pop back. For a list, it does not depend on the number of
-// items.
+// units returns the work of putting the popped items back: one unit for each member of a set or a
+// sorted set, but a constant amount for a list.
 func (p *Popped) units() int {
 	if p.Type == keyspace.Stack {
 		return 2

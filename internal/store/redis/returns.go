@@ -15,8 +15,8 @@ import (
 
 const kindReturn execution.Kind = 123
 
-// ReturnOperations holds the operation of Return. It adds only data that pops have freed, so it is
-// accepted at the quota and with a full heap.
+// ReturnOperations declares the operation Return. A Return only restores data that pops have freed,
+// so it is accepted at the quota and with a full heap.
 var ReturnOperations = SinceVersion(api.ReturnsSince,
 	DeclareWrite(kindReturn, "return", returnPops, FreesSpace),
 )
@@ -26,7 +26,7 @@ var ReturnOperations = SinceVersion(api.ReturnsSince,
 // was purged (deleted, flushed or replaced; see keyspace/purges.go).
 type Return struct {
 	NoFields
-	Pops []Popped // the latest first
+	Pops []Popped // in reverse order: the most recent pop comes first
 }
 
 // Popped holds the items that one pop has taken, and where it took them from.
@@ -34,10 +34,14 @@ type Popped struct {
 	Typed
 	Database uint64
 	End      keyspace.End // the end from which a list was popped
-	Op       uint64       // the items are dropped if their name was purged after this op
-	Elements [][]byte     // as in the pop's reply; for a sorted set, members and scores alternate
+	// Op is the op (request number) of the pop, or the one before it. If the name was deleted, flushed
+	// or replaced after Op, the items are not put back.
+	Op       uint64
+	Elements [][]byte // as in the pop's reply; for a sorted set, members and scores alternate
 
-	Taken execution.Taken // from api.ReturnDetailsSince on; encoded by Return.Record
+	// Taken holds the metadata of the items, from cluster version api.ReturnDetailsSince on.
+	// Return.Record encodes it, not Popped.Record.
+	Taken execution.Taken
 }
 
 // Record encodes or decodes the command.
@@ -102,12 +106,13 @@ func (p *Popped) Inverse() any {
 
 func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
 	if x.Rules.PutsBackDetails {
-		// The size of the request bounds its work, so a trial's low limits do not apply.
+		// Replace the low limits of a trial with the full ones. That is safe, because the size of a
+		// Return already bounds its work.
 		x.SetLimits(execution.Limits{Cost: MaxWriteCost, ReplyBytes: x.Room()})
 	} else if c.hasDetails() {
 		return Reply{Code: execution.BadRequest}
 	}
-	anySize := *ctx // the setting may have been lowered since an item was stored
+	anySize := *ctx // lift max-value-bytes, which may have been lowered since the items were stored
 	anySize.Settings.MaxValueBytes = api.MaxRequestBytes
 	for _, p := range c.Pops {
 		x.Select(int(p.Database % operation.Databases))

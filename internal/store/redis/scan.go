@@ -16,11 +16,11 @@ type Scan struct {
 	NoFields
 	Prefix string
 	From   string // the first name to look at
-	// Cursor identifies the first name if From is empty. If no name has this cursor, the scan restarts
-	// from the beginning.
+	// Cursor is a SCAN cursor, which selects the first name to look at if From is empty. If the
+	// cursor's name no longer exists, the scan restarts from the beginning.
 	Cursor         uint64
 	Pattern        []byte // see matchGlob
-	Strings, Lists bool   // which types match; if both are set, all types do
+	Strings, Lists bool   // return strings, lists, or, if both are set, names of all types
 	Count          uint64 // the minimum number of names to look at; 0 means all
 }
 

@@ -12,8 +12,8 @@ type ScriptCaller interface {
 	FirstStepCache() *StepCache
 	// AddScriptStep is like Caller.AddStep, for a step whose prices have already been computed.
 	AddScriptStep(step *ScriptStep) error
-	// AbortsAtLimits reports whether reaching a limit while a command is planned aborts the script,
-	// even inside pcall.
+	// AbortsAtLimits reports whether the script is aborted if one of its commands reaches a limit
+	// during planning. Not even pcall catches such an abort.
 	AbortsAtLimits() bool
 }
 
@@ -35,8 +35,8 @@ func NewScriptStep(o *execution.Operation, a operation.Argument) ScriptStep {
 	return step
 }
 
-// StepCache lets all calls of one command reuse the memory of their first step. It holds two steps,
-// because commands such as DEL choose between two operations.
+// StepCache lets a script reuse the memory of a command's first step each time it calls that
+// command. It holds two steps, because commands such as DEL choose between two operations.
 type StepCache struct{ Latest, Previous ScriptStep }
 
 // Release zeroes the latest argument, so that the cache keeps none of the command's data in memory.

@@ -74,7 +74,7 @@ func moveMember(x *Execution, _ *statemachine.Context, c MoveMember) Reply {
 func DrawRanks(seed uint64, size, count int, distinct bool) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seed := statemachine.Mix(seed, uint64(size))
-		shifts := map[int]int{} // the shuffled number at each position, minus that position
+		shifts := map[int]int{} // a sparse shuffled array, whose element i is i+shifts[i]
 		for i := range count {
 			random := statemachine.Mix(seed, uint64(i))
 			rank := int(random % uint64(size))
@@ -177,8 +177,8 @@ func sampleMembers(x *Execution, ctx *statemachine.Context, q SampleMembers) (r 
 		return Reply{Code: execution.TooCostly}
 	}
 	seed := statemachine.Mix(ctx.Op, q.Seed)
-	// In a MULTI, Seed is only the index of the step, and two read-only transactions may run at the
-	// same op. The nonce keeps them from drawing the same members.
+	// In a MULTI, q.Seed is not random: it is the index of the step. Two read-only transactions that
+	// see the same state would then draw the same members, so mix in the query's nonce.
 	if q.Seed <= MaxExecSteps && x.Scripts.Nonce != 0 {
 		seed = statemachine.Mix(seed, x.Scripts.Nonce)
 	}

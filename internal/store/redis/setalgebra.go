@@ -12,12 +12,13 @@ import (
 // SetOperator selects how CombineSets combines its sets.
 type SetOperator uint8
 
-// The values of SetOperator. Each comment gives the order of the members in the result. If the sets
-// are so large that SetFilter.merge is used, the order is that of mergeSets instead.
+// The values of SetOperator. The comments give the order of the members in the result. For a union
+// or a difference of very large sets (see SetFilter.mustMerge), mergeSets determines the order
+// instead.
 const (
-	SetUnion        SetOperator = iota // set by set
-	SetIntersection                    // as in the smallest set, or the first of several
-	SetDifference                      // as in the first set
+	SetUnion        SetOperator = iota // the first set's members, then the second's, and so on
+	SetIntersection                    // the order of the smallest set (the first one, in a tie)
+	SetDifference                      // the order of the first set
 )
 
 // MaxCombinedSets limits the number of sets in a CombineSets, because the operation holds a copy of
@@ -145,7 +146,7 @@ func (c *CombineSets) each(x *Execution, emit func(member string) execution.Code
 // of the sets in Searched. If InAll is set, it must instead be in all sets in Searched.
 type SetFilter struct {
 	X        *Execution
-	Seen     map[string]bool  // excluded members; one lookup replaces a search in each of their sets
+	Seen     map[string]bool  // the members of excluded sets, merged for a single lookup
 	Searched []*keyspace.Dict // the sets that are searched for each member
 	InAll    bool
 	Code     execution.Code // the first error
@@ -154,9 +155,9 @@ type SetFilter struct {
 // MaxSeenMembers limits the size of SetFilter.Seen, and so the memory of the filter.
 const MaxSeenMembers = 1 << 18
 
-// mustMerge reports whether the sets have too many members for f.Seen, so that they must be merged
-// instead. Log entries from before Rules.StepPrices never merge: they search each set that does not
-// fit into f.Seen, and pay for those searches.
+// mustMerge reports whether the sets have too many members for f.Seen, so that the caller must use
+// f.merge instead. It returns false in log entries from before Rules.StepPrices. Those entries
+// search each set that does not fit into f.Seen, and pay for the searches.
 func (f *SetFilter) mustMerge(sets []*keyspace.Dict) bool {
 	return totalLen(sets) > MaxSeenMembers && (f.X.Rules.StepPrices || f.X.Stream != nil)
 }
@@ -176,7 +177,7 @@ func (f *SetFilter) merge(
 	if !f.X.ChargeWork(execution.Members, totalLen(sets)) {
 		return execution.TooManyMembers
 	}
-	for _, d := range sets { // the merge begins by hashing the first member of each set
+	for _, d := range sets { // charge for each set's first member, which the merge hashes at the start
 		if d.Len() > 0 {
 			if first, _ := d.At(0); !f.maySearch(first) {
 				return f.Code
@@ -230,7 +231,7 @@ func (f *SetFilter) Passes(member string) bool {
 }
 
 func (f *SetFilter) maySearch(member string) bool {
-	const passes = 4 // passes over the member's bytes, which are hashed, copied and compared
+	const passes = 4 // hashing, copying and comparing read the member about this often
 	switch {
 	case f.Code != execution.OK:
 	case !f.X.ChargeWork(execution.Members, 1):

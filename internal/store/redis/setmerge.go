@@ -10,8 +10,8 @@ import (
 )
 
 // mergeSets yields each member of the sets, with the index of its set. Equal members come one after
-// another, in descending order of that index. mergeSets follows the order that the trees of all
-// sets share (treeKey), so its memory does not grow with the size of the sets.
+// another, in descending order of that index. The trees of all sets are sorted in the same order
+// (treeKey), so mergeSets can read them side by side, and its memory does not grow with their size.
 func mergeSets(sets []*keyspace.Dict) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		var readers setReaders
@@ -49,7 +49,7 @@ type setReader struct {
 	head        treeKey
 	set         *keyspace.Dict
 	index, rank int
-	sorted      []treeKey // a sorted copy of a packed set, which is stored in another order
+	sorted      []treeKey // only for a packed set, which is not stored in this order
 }
 
 func newSetReader(set *keyspace.Dict, index int) *setReader {

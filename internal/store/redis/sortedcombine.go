@@ -74,7 +74,7 @@ func (s WeightedSource) Score(value string) float64 {
 	if value == "" {
 		return s.weight
 	}
-	return float64(s.weight * DecodeScore(value)) // float64() prevents fusing; see score.go
+	return float64(s.weight * DecodeScore(value)) // float64() prevents a fused multiply-add
 }
 
 // SourcesOf looks up the named sorted sets or plain sets, and returns each with the weight 1.
@@ -89,7 +89,7 @@ func SourcesOf(x *Execution, names [][]byte) (all []WeightedSource, _ execution.
 			return nil, code
 		} else if !x.ChargeBytes(execution.Copied, o.CopyBytes) ||
 			!x.ChargeBytes(execution.Temporary, i*sourceBytes) {
-			return nil, execution.TooCostly // d has a copy of a packed object
+			return nil, execution.TooCostly // the lookup has copied a packed object, which is charged
 		}
 		all = append(all, WeightedSource{&d, 1})
 	}
@@ -186,7 +186,7 @@ func (a Aggregate) unite(
 			x.Cost += keyspace.TouchCost + len(member) + keyspace.ScoreBytes
 		}
 	}
-	paid := x.Cost // the cost so far already covers Dict.Set, so its charges are undone below
+	paid := x.Cost // result.Add charges for work that is already paid, so restore the cost afterwards
 	for i, member := range members {
 		result.Add(member, totals[i])
 	}

@@ -32,7 +32,7 @@ const (
 // Bound is an end of an Interval.
 type Bound struct {
 	Rank   int64   // if negative, it counts from the end
-	Score  float64 // with ByMember, an infinity stands for the place before or after all members
+	Score  float64 // with ByMember, -Inf and +Inf stand for the bounds "-" and "+"
 	Member []byte
 	Open   bool // the interval excludes the score or the member itself
 }

@@ -15,11 +15,12 @@ type StepList struct {
 // MaxExecSteps bounds the steps of an Exec.
 const MaxExecSteps = 1 << 17
 
-// Watch is a name that must not have changed since the op at which the client sent WATCH.
+// Watch is a key that a client has given to WATCH. The transaction runs only if the key has not
+// changed since Op, the number of the last request executed before the WATCH.
 type Watch struct {
 	Name     string
 	Op       uint64
-	Database uint64 // StepList.Record encodes this field
+	Database uint64 // encoded by StepList.Record, not by Watch.Record
 }
 
 // Record encodes or decodes the watch.

@@ -57,9 +57,9 @@ func emitEntries(x *Execution, r *Reply, d *keyspace.Dict, s Ranks, reverse bool
 	return execution.OK
 }
 
-// MayDecode charges the reply for each field and value of an entry, and reports whether they fit.
-// Only a script needs this, because it receives them all decoded at once. A connection decodes an
-// entry while it sends it.
+// MayDecode counts each field and value of a stream entry towards the reply's size limit, and
+// reports whether they fit. Only a script needs this, because it holds all of them in decoded form
+// at once. A connection decodes an entry while it sends it.
 func MayDecode(x *Execution, entry string) bool {
 	x.Stretch(RoomOfEntry(x, entry))
 	return x.ChargeBytes(execution.Returned, roomOfFields(entry))
@@ -113,8 +113,8 @@ type ReadStreams struct {
 	NoFields
 	From  []Position
 	Count uint64 // entries of each stream to return at most; 0: all
-	// Waiting treats a name that holds another type as absent, instead of failing. A client behaves
-	// this way once it is blocked.
+	// Waiting is set for the read of a client that is already blocked. A name that holds another type
+	// then counts as absent, instead of causing an error.
 	Waiting bool
 }
 
@@ -148,7 +148,7 @@ func (c *ReadStreams) Names() []string {
 	return names
 }
 
-// rest returns the entries after the position.
+// rest returns the ranks of the entries of d that come after the position.
 func (p *Position) rest(d *keyspace.Dict) Ranks {
 	if p.AtEnd {
 		return Ranks{}
@@ -173,7 +173,7 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 	for _, p := range q.From {
 		d, code := dict(x, keyspace.Stream, p.Name)
 		s := p.rest(&d).Page(0, cmp.Or(q.Count, math.MaxUint64), false)
-		if q.Count > 0 && x.MayStretch() && x.Stream == nil { // a View streams all entries
+		if q.Count > 0 && x.MayStretch() && x.Stream == nil { // a dispatch.View never shortens the result
 			if short := fitting(x, &d, s, r.Size == 0); short.len() < s.len() && x.CutsPage() {
 				s = short
 			}
@@ -202,7 +202,7 @@ func readStreams(x *Execution, _ *statemachine.Context, q ReadStreams) (r Reply)
 }
 
 // FoundNoEntries reports whether an encoded reply to ReadStreams is successful but has no entries.
-// It is that operation's Description.Empty.
+// ReadStreams uses it as its operation.Description.Empty.
 func FoundNoEntries(reply []byte) bool {
 	r, _ := execution.DecodeReply(reply) // cannot fail, because this node has encoded the reply
 	return r.Code == execution.OK && r.Size == 0

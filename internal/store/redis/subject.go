@@ -26,7 +26,7 @@ func (c *Command) FindSubject(a [][]byte) (s Subject) {
 	case strings.HasPrefix(c.Name, "eval"):
 		if strings.HasPrefix(c.Name, "evalsha") {
 			s.Script = Lowered(a[1])
-		} else if len(a[1]) != resp.HeadBytes { // a script of exactly this length may be truncated
+		} else if len(a[1]) != resp.HeadBytes { // skip a text that may have been truncated
 			s.Script = DigestOf(a[1])
 		}
 		if keys, _ := ParseInteger(a[2]); keys > 0 {

@@ -11,9 +11,10 @@ import (
 // and its scripts are postponed. Changing these limits needs a cluster version.
 const (
 	maxTrialCost     = 8 << 20
-	maxFullEntryCost = 1 << 20 // replaces maxTrialCost once the entry has used up its steps
+	maxFullEntryCost = 1 << 20 // replaces maxTrialCost once the log entry has used up its steps
 	trialCostPerStep = 4       // converts a trial's cost limit into its step limit
-	// A trial gets extra steps for each byte of its request. The size of the entry bounds their sum.
+	// A trial gets trialStepsPerByte extra steps for each byte of its request. The size limit of a log
+	// entry bounds the extra steps of all its requests.
 	trialStepsPerByte = 2
 )
 
@@ -21,7 +22,8 @@ func isTrial(x *Execution, ctx *statemachine.Context) bool {
 	return x.Rules.CommandTrials && (ctx.Trial || ctx.EntryFull)
 }
 
-// costLimitInEntry returns maxCost, or a lower limit if the entry has used up its steps.
+// costLimitInEntry returns maxCost, or a lower limit if earlier requests have used up the steps of
+// the current log entry.
 func costLimitInEntry(x *Execution, ctx *statemachine.Context, maxCost int) int {
 	if x.Rules.CommandTrials && ctx.EntryFull {
 		return maxFullEntryCost
@@ -40,7 +42,8 @@ func LimitTrial(x *Execution, ctx *statemachine.Context, requestBytes int) {
 	x.AllOrNothing = true
 }
 
-// endTrial marks a trial for a retry if the full limits could change its reply.
+// endTrial marks the request for a retry if it is a trial (a first attempt with low limits), and
+// has reached a limit that is higher in the retry.
 func endTrial(x *Execution, ctx *statemachine.Context, r *Reply) {
 	reachedLimit := r.Code.ExceedsLimits() ||
 		r.Code == execution.Refused && (LimitOf(r) == StepsLimit || x.OutOfMemory)

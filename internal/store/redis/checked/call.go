@@ -45,7 +45,7 @@ type Request struct {
 	Command   *redis.Command
 	Arguments [][]byte // without the command's name
 	Prefix    string   // the caller's token allows only names with this prefix
-	Polls     bool     // run the handler as a read, which ends with MustWrite instead of writing
+	Polls     bool     // run the handler as a read; if it needs to write, it ends with MustWrite
 }
 
 // Run runs a handler, and returns its reply.
@@ -58,7 +58,7 @@ func Run(x *Execution, ctx *statemachine.Context, h Handler, r Request) Reply {
 		ctx:       ctx,
 		unchecked: x,
 	}
-	if c.writes && !c.polls && !x.InScript { // a script is undone as a whole
+	if c.writes && !c.polls && !x.InScript { // a script does its own rollback
 		c.runOrUndo(h, r.Arguments)
 	} else {
 		c.run(h, r.Arguments)
@@ -130,7 +130,7 @@ func (c *Call) PayCopy(bytes int) {
 	c.Require(c.unchecked.ChargeBytes(execution.Copied, bytes), execution.TooCostly)
 }
 
-// Rules returns the rules of the entry that the handler runs in.
+// Rules returns the rules of the cluster version under which the handler runs.
 func (c *Call) Rules() *rules.Rules { return c.unchecked.Rules }
 
 // checkName returns name as a string, or ends the handler if name is outside the token's prefix. It

@@ -12,7 +12,7 @@ import (
 // The prices of consumer groups, in steps.
 const (
 	groupSteps   = 150 // to find a consumer group, and again to save it
-	PendingSteps = 150 // to add, change or delete a pending entry, which is in two trees
+	PendingSteps = 150 // to add, change or delete a pending entry, which is indexed in two trees
 	dropSteps    = 50  // for each pending entry of a deleted consumer
 	ListSteps    = 30  // for each group, consumer or pending entry that a search visits
 )
@@ -45,7 +45,8 @@ func (c *Call) SaveGroup(g Group) {
 	g.Stream.SaveQuietly()
 }
 
-// RequireCreatable ends the handler unless a stream may be created under an absent name.
+// RequireCreatable ends the handler unless a stream may be created at key, which the caller has
+// found to be absent.
 func (c *Call) RequireCreatable(key []byte) {
 	_, code := redis.DictToChange(c.unchecked, keyspace.Stream, c.checkName(key))
 	c.Check(code)
@@ -97,9 +98,9 @@ func (c *Call) MaxNewEntries() uint64 {
 	return math.MaxUint64
 }
 
-// PayForDeletingPending charges for deleting the pending entries of a consumer. A command that runs
-// alone may exceed the step limit: it cannot be split, and adding the entries has cost more than
-// deleting them does.
+// PayForDeletingPending charges for deleting the pending entries of a consumer. Outside a script, a
+// MULTI, a pipeline or a trial, the command may exceed the step limit. A client cannot split this
+// deletion into smaller ones, and it is cheaper than adding the entries was.
 func (c *Call) PayForDeletingPending(entries int) {
 	x := c.unchecked
 	if !x.ChargeWork(execution.Steps, entries*dropSteps) {

@@ -17,8 +17,8 @@ func (c *Call) Sample(d *keyspace.Dict, count int, distinct bool) iter.Seq2[stri
 	if distinct && count == d.Len() {
 		return d.From(0)
 	}
-	// A read from a dispatch.View has no limit on its work, and a sample with repetitions can be
-	// larger than the object. So limit the count here.
+	// Check the count explicitly, because nothing else bounds it in a dispatch.View: charges are not
+	// limited there, and a sample with repetitions can be far larger than the object.
 	c.Require(count <= max(redis.MaxMembers, x.StepsLeft()/execution.MemberSteps),
 		execution.TooManyMembers)
 	c.Require(!distinct || x.ChargeBytes(execution.Temporary, count*redis.DrawBytes),

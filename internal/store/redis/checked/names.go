@@ -95,8 +95,9 @@ func (c *Call) duplicateDict(from *keyspace.Dict, name string) {
 }
 
 func (c *Call) duplicateGroup(from *keyspace.Group, stream *keyspace.Dict) {
-	// Each copy is charged for two trees: a pending entry is stored in two trees, and a consumer group
-	// or a consumer may create two trees.
+	// pay charges for copying one consumer group, consumer or pending entry. Each counts as two tree
+	// insertions: a pending entry is stored in two trees, and a group or a consumer may create two
+	// trees.
 	pay := func(bytes int) {
 		c.PaySteps(2 * (execution.MemberSteps + redis.StoreSteps))
 		c.PayCopy(keyspace.PendingBytes + bytes)

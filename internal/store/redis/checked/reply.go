@@ -10,7 +10,8 @@ import (
 // ReplyInteger adds an integer to the reply.
 func (c *Call) ReplyInteger(n int) { c.ReplyInt64(int64(n)) }
 
-// ReplyInt64 adds an integer to the reply. A reply that is only an integer always fits.
+// ReplyInt64 adds an integer to the reply. If it is the reply's first element, it does not count
+// towards the size limit.
 func (c *Call) ReplyInt64(n int64) {
 	fits := len(c.reply.Values) == 0 || c.unchecked.ChargeBytes(execution.Returned, 0)
 	c.Require(fits, execution.ResultsTooLarge)
@@ -58,8 +59,9 @@ func replyElement[T string | []byte](c *Call, kind byte, content T) {
 	c.emit(append(append(make([]byte, 0, 1+len(content)), kind), content...))
 }
 
-// emit adds an element to the reply: a byte for its type, followed by its content. So a stored
-// reply is independent of the RESP version, and a dispatch.View can stream a large reply.
+// emit adds an element to the reply. An element is a byte for its type, followed by its content.
+// This format keeps a stored reply independent of the RESP version, and lets a dispatch.View stream
+// a large reply element by element.
 func (c *Call) emit(element []byte) {
 	if stream := c.unchecked.Stream; stream == nil {
 		c.reply.Values = append(c.reply.Values, element)

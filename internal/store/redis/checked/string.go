@@ -14,8 +14,9 @@ func (c *Call) TextToChange(name []byte) []byte {
 }
 
 // Overwrite writes patch at an offset of a string, fills any gap with zeros, and returns the new
-// length. Snapshots and watchers share the stored value. So a change of existing bytes is charged
-// for a copy of the whole string, unless the request has already copied it.
+// length. Existing bytes cannot be changed in place, because snapshots and watchers share the
+// stored value. So such a change is charged for a copy of the whole string, unless the request has
+// already copied it.
 func (c *Call) Overwrite(name []byte, offset int, patch []byte) int {
 	x := c.unchecked
 	o, code := redis.StringToChange(x, c.checkDestination(name))

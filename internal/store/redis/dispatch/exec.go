@@ -41,7 +41,8 @@ func (c *Exec) Written() []string {
 	return slices.Compact(slices.Sorted(slices.Values(writes.Names())))
 }
 
-// DropGuard removes the watched names, because a retry may have watched them at another op.
+// DropGuard removes the watched names, so that deduplication ignores them. A client that retries
+// may have sent WATCH again, which gives the names a different Watch.Op.
 func (c *Exec) DropGuard() { c.Watched = nil }
 
 // ReadExec is an Exec whose steps are all reads. It does not go through the log.
@@ -132,7 +133,8 @@ func execPipelinedScript(x *Execution, ctx *statemachine.Context, step []byte, r
 	cost := x.Cost
 	execStep(x, ctx, step, false, r)
 	if x.Scripts.TrialExceeded && x.Scripts.Changed && !x.Overdrawn(0) {
-		// This counts the steps of earlier scripts twice. Released versions do the same.
+		// Both terms include the steps of the pipeline's earlier scripts, so those count twice. That must
+		// stay, because released versions apply the entry the same way.
 		budget.Scripts.Steps += x.Scripts.Steps
 		x.Budget = budget
 		x.Cost = cost

@@ -34,9 +34,9 @@ var Operations = newOperations(declareExec(),
 // stepOperations has the operations that may be a step of an Exec: all but Exec and ReadExec.
 var stepOperations = newOperations()
 
-// newOperations returns the set of all operations, with execs as the declarations of Exec and
-// ReadExec. The simulator picks operations by their index, so reordering them changes the run of
-// every seed.
+// newOperations returns the set of all operations. The caller passes the declarations of Exec and
+// ReadExec in execs, or omits them. Keep the order: the simulator picks operations by their index,
+// so a new order changes the run of every seed.
 func newOperations(execs ...*execution.Operation) *execution.Set {
 	return operation.NewSet(slices.Concat(
 		redis.TypeOperations,
@@ -74,11 +74,11 @@ func findOperationIn(set *execution.Set, encoded []byte) *execution.Operation {
 	return set.Read(encoded)
 }
 
-// WithoutGuard returns a command without the part in which a retry may differ, or nil if the
-// command has no such part. That part is the watched names of an Exec, the script's text of an
-// Eval, or the token's prefix of a handlers.Words.
+// WithoutGuard returns a command without its guard, or nil if it has none. The guard is the part
+// that may differ between a first attempt and a retry: the watched names of an Exec, the script's
+// text of an Eval, or the token's prefix of a handlers.Words.
 func WithoutGuard(command []byte) []byte {
-	if !redis.MayHaveGuard(command) { // every node calls this for nearly every write
+	if !redis.MayHaveGuard(command) { // a fast path, because nearly every write comes here
 		return nil
 	}
 	o := WriteOf(command)

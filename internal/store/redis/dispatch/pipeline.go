@@ -6,8 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// This file splits a logged pipeline into its steps, for an undo. Each command of the pipeline that
-// writes is one step.
+// This file splits a pipeline from the log into its steps, so that the recovery commands can list
+// each write, and can restore the state from before one of them. Each Redis command of the pipeline
+// that writes is one step.
 
 func decodePipeline(command []byte) *Exec {
 	if o := WriteOf(command); o != nil && execution.KindOf(o) == redis.KindExec {

@@ -18,9 +18,10 @@ func PoppedBy(command, reply []byte, op uint64) (all []redis.Popped) {
 		steps = a.(*Exec).Steps
 		replies = r.Values
 	}
-	// An item is not put back if its name was deleted after Popped.Op. All steps share one op, so the
-	// op cannot order a pop and a deletion in the same pipeline. Assume that the deletion came later,
-	// unless a step before the pop may have written the name.
+	// An item is not put back if its name was deleted after Popped.Op. But all steps of a pipeline
+	// share one op, so the op does not show whether a deletion in this pipeline came before the pop or
+	// after it. Set Popped.Op to op-1, which treats the deletion as later. Set it to op only if an
+	// earlier step may have written the name, and so may have been the deletion.
 	written := map[string]bool{}
 	anyWritten := false
 	for i, reply := range replies {

@@ -36,7 +36,7 @@ func (v *View) Query(query []byte, each func([]byte) bool, stopped func() bool) 
 	scripts := v.x.Scripts
 	v.x.Pages = execution.Pages{}
 	r := v.attempt(query, each, stopped)
-	if v.x.Pages.Large && redis.LimitOf(&r) != "" { // in a View, only a script sets Pages.Large
+	if v.x.Pages.Large && redis.LimitOf(&r) != "" { // only in a script; see execution.Pages
 		v.x.Scripts = scripts
 		v.x.Pages.Cut = true
 		r = v.attempt(query, each, stopped)
@@ -51,8 +51,9 @@ func (v *View) attempt(query []byte, each func([]byte) bool, stopped func() bool
 		return Reply{Code: execution.BadRequest}
 	}
 	v.x.Select(operation.DatabaseOf(query))
-	// These limits apply only to scripts, and to work and memory that the size of the stored data does
-	// not bound.
+	// In a View, most reads ignore the limits that are set here. The limits bound only scripts, and
+	// work or memory that can exceed the size of the stored data, such as a random sample with
+	// repetitions.
 	v.x.Cost, v.x.OutOfMemory = 0, false
 	v.x.SetLimits(redis.ConfiguredLimits(&v.x, &v.ctx, 0))
 	wasStopped := false
