@@ -45,8 +45,8 @@ func (n *Node) ServeArgs(flags ...string) []string {
 }
 
 // Start starts c as the node's process, and appends its output to the node's log. If c.Env is nil,
-// the process inherits this process's environment, except for the variables that set a server's
-// flags. Start calls ended, unless it is nil, when the process has ended.
+// the process inherits this process's environment, except for DRYSTONE_* and ETCD_*, which could
+// set a server's flags. Start calls ended, unless it is nil, when the process has ended.
 func (n *Node) Start(c *exec.Cmd, ended func(error)) error {
 	log, err := os.OpenFile(n.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
