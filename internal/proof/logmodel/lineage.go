@@ -24,7 +24,7 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 			l.end(id)
 		}
 		l.keepOnlyOriginals()
-		// Any order will do: only constants are stored.
+		// Any order will do: every node is reset to the same values.
 		for of := range l.nodes {
 			l.nodes.Set(l.Index, of, node{gone: true})
 			l.boots.Set(l.Index, of.node, 0)
@@ -38,8 +38,9 @@ func (l *Log) ApplyFirst(e api.Entry, batches []api.Batch) []Done {
 	return l.finish(batches)
 }
 
-// keepOnlyOriginals keeps the results of the old cluster's originals (see retries.go), which a
-// retry may still ask for, and drops all other kept results.
+// keepOnlyOriginals keeps the results of the old cluster's originals, which are its requests
+// without an idempotency key or a session. A retry may still ask for such a result by its request
+// ID (see retries.go). All other kept results are dropped.
 func (l *Log) keepOnlyOriginals() {
 	stays := func(id api.RequestID, x *row) bool {
 		return x.request != nil && api.IsOldBoot(id.Boot, l.Lineage)

@@ -6,14 +6,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// owner records a change of scope within a stream, which is one boot of a node. The requests from
-// serial on belong to scope, up to the next change.
+// owner records which scope owns a range of a stream's request IDs. A stream is the requests of one
+// boot of a node. The range begins at serial, and ends where the next owner begins.
 type owner struct {
 	serial, batch uint64
 	scope         string
 }
 
-// rememberedOwners is the minimum number of recent changes of scope that a stream retains.
+// rememberedOwners is how many of its newest owner records a stream retains at least.
 const rememberedOwners = 1024
 
 func unscoped(id api.RequestID) api.RequestID {
@@ -43,8 +43,9 @@ func (n *node) noteOwner(o owner) {
 	}
 }
 
-// forgetOwners drops the oldest changes of scope beyond rememberedOwners, but only as far as their
-// batches are acknowledged. ack is the number of the last acknowledged batch.
+// forgetOwners drops the oldest owner records while there are more than rememberedOwners. It drops
+// a record only if the batch in which the next record begins is acknowledged. ack is the number of
+// the last acknowledged batch.
 func (n *node) forgetOwners(ack uint64) {
 	n.ackedBatch = max(n.ackedBatch, ack)
 	for len(n.owners) > rememberedOwners && n.owners[1].batch <= n.ackedBatch {

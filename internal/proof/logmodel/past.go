@@ -10,7 +10,7 @@ type Past[K comparable, V any] map[K][]change[V]
 
 // change is a new value of a key.
 type change[V any] struct {
-	index uint64 // of the entry that made it
+	index uint64 // the log entry that made the change
 	value V
 }
 

@@ -5,8 +5,8 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // An original is a request without an idempotency key or a session. From cluster version
 // api.RetryByIDSince on, its node-assigned ID also serves as the idempotency key of its retries.
 
-// mark records that kept results of a stream, up to a serial, were evicted before their retention
-// had ended.
+// mark records that a stream (one boot of a node) has lost results early: results with serials up
+// to serial were evicted before their retention had ended.
 type mark struct {
 	serial   uint64
 	storedAt uint64 // the log time at which the newest evicted result was stored
@@ -46,8 +46,9 @@ func (l *Log) stored(m *Moment, id api.RequestID) *row {
 	return l.kept.find(m, id)
 }
 
-// lookupOriginal returns the status of the original whose node-assigned ID is id. It answers for an
-// idempotency key that is the string form of id and has no row of its own.
+// lookupOriginal returns the status of the original, the request without an idempotency key, whose
+// node-assigned ID is id. It is used when a retry has id as its key, and the deduplication table
+// has no row for that key.
 func (l *Log) lookupOriginal(m *Moment, id api.RequestID) *row {
 	switch x := l.stored(m, id); {
 	case l.isForeign(m, id):
@@ -61,9 +62,10 @@ func (l *Log) lookupOriginal(m *Moment, id api.RequestID) *row {
 	return absent
 }
 
-// lookupWithRetries returns the status of the request with a node-assigned ID. Unless that request
-// was applied or belongs to another scope, the row of a retry takes its place if the retry was
-// applied or the request is absent.
+// lookupWithRetries returns the status of the request with a node-assigned ID, taking into account
+// the retries that use this ID as their idempotency key. If the request itself was applied, or
+// belongs to another scope, its own status counts. Otherwise a retry's status counts if that retry
+// was applied, or if the request is absent.
 func (l *Log) lookupWithRetries(m *Moment, id api.RequestID) *row {
 	x := l.lookupAtNode(m, id)
 	_, key := m.names(id)
@@ -76,9 +78,10 @@ func (l *Log) lookupWithRetries(m *Moment, id api.RequestID) *row {
 	return x
 }
 
-// decideOriginal handles an original that arrives after its ID was used as an idempotency key. It
-// returns the result of an equal retry that was applied, or else CodeFenced if the key has a row in
-// the original's scope. Otherwise it returns zero values.
+// decideOriginal handles a request without an idempotency key that may have been overtaken by its
+// retry, whose key is the request's ID. If an equal retry was applied, it returns that retry's
+// result. Otherwise it returns CodeFenced if the key has been used in the request's scope, and zero
+// values if not.
 func (l *Log) decideOriginal(r *api.Request, named api.RequestID) (api.Result, api.Code) {
 	_, key := l.names(named)
 	own := l.keys.find(&l.Moment, key)
@@ -95,9 +98,9 @@ func (l *Log) decideOriginal(r *api.Request, named api.RequestID) (api.Result, a
 	return api.Result{}, ""
 }
 
-// decideRetry handles a retry whose idempotency key has no row. It returns the result or the
-// refusal that follows from the status of the original, whose ID is id. It returns zero values if
-// the retry counts as a new request.
+// decideRetry handles a retry whose idempotency key is id, the ID of the original request, and is
+// not in the deduplication table. It returns the result or the refusal that follows from the
+// original's status. It returns zero values if the retry counts as a new request.
 func (l *Log) decideRetry(r *api.Request, id api.RequestID) (api.Result, api.Code) {
 	x, own := l.lookupOriginal(&l.Moment, id), true
 	if x == absent {
