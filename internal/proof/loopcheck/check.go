@@ -12,8 +12,8 @@ import (
 
 const (
 	// minReplicas is enough replicas to expose a dependence on the iteration order of a map. Go
-	// iterates over a map with two keys in the less common order one time in eight, so all 104
-	// replicas miss that order once in a million checks.
+	// iterates over a map with two keys in the less common order one time in eight. The chance that
+	// none of 104 replicas gets that order is about one in a million.
 	minReplicas = 104
 	// maxCuts limits the places in the log at which replicas are saved, restored and restarted.
 	maxCuts = 24
@@ -28,11 +28,11 @@ type checker struct {
 
 	reference    observations
 	onDisk       bool // the program calls OpenDiskLog
-	freezes      bool // its loop gets Freeze in place of Save
-	formatsState bool // it calls CompareState
+	freezes      bool // the program's loop gets Freeze in place of Save
+	formatsState bool // the program calls CompareState
 
-	snapshots map[int]snapshot // by the number of commands that they include
-	opaque    bool             // equal states have had snapshots with different bytes
+	snapshots map[int]snapshot // keyed by the number of commands that they include
+	opaque    bool             // two snapshots of one state have had different bytes
 	replicas  int              // started so far
 	notes     []Note
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// clocks differ from each other in every field, so a reply differs however its time is rounded.
+// clocks are the times at which replicas start. They differ in every field, so a reply that
+// contains the time differs between them, however it is rounded.
 var clocks = []time.Time{
 	time.Date(2001, time.February, 3, 4, 5, 6, 123456789, time.UTC),
 	time.Date(2138, time.November, 26, 17, 38, 49, 876543210, time.UTC),
@@ -105,7 +106,8 @@ func runsAlone(t *testing.T) (alone bool) {
 	return true
 }
 
-// pause lets as much time pass in the replica's bubble as its share of pauseBudget allows.
+// pause advances the fake clock of the replica's synctest bubble. It stops at a limit, or when it
+// has used up its share of pauseBudget in real time.
 func (r *replica) pause() {
 	if r.err != nil {
 		return
@@ -124,7 +126,7 @@ func (r *replica) pause() {
 		})
 	}()
 	select {
-	case <-woken: // the next step reports a loop that has ended
+	case <-woken: // if the loop has ended, the next step reports that
 	case <-time.After(pauseTimeout):
 		r.err = errClockStuck
 	}

@@ -14,7 +14,7 @@ import (
 const (
 	// maxImageBytes limits the files that are copied. Some databases preallocate gigabytes.
 	maxImageBytes = 32 << 20
-	// imageAttempts is how often files are copied while the program's own goroutines change them.
+	// imageAttempts limits the attempts to copy files that the program keeps changing.
 	imageAttempts = 5
 )
 

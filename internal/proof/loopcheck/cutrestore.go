@@ -16,7 +16,8 @@ import (
 
 var errCutRestore = errors.New("CheckLoop lets this Restore fail halfway, on purpose")
 
-// cutPosition is the Entry.Position of a Restore that fails. A program cannot look into a position.
+// cutPosition is the Entry.Position of a Restore that fails. It need not be a valid position,
+// because positions are opaque to the program.
 const cutPosition = "the position of an incomplete Restore"
 
 const (
@@ -48,9 +49,10 @@ func (r *cutReader) Read(b []byte) (int, error) {
 	return n, errCutRestore
 }
 
-// checkCutRestore lets a Restore fail on a replica that has a state, and restarts the replica. It
-// must then have its old state or no position. The findings are only notes. The program may react
-// to the error in any way, so checkCutRestore must run in a process of its own: see isolation.go.
+// checkCutRestore lets a Restore fail halfway on a replica that has a state, and restarts the
+// replica. The replica must then have either its old state, or no stored position. A violation
+// becomes a note, and does not fail the test. The program may react to the error in any way, even
+// by exiting, so checkCutRestore must run in a process of its own: see isolation.go.
 func (c *checker) checkCutRestore() {
 	err := c.recordReference()
 	if err == nil {

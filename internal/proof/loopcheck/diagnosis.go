@@ -41,9 +41,10 @@ const (
 		"Create the whole state in the function that CheckLoop calls."
 )
 
-// diagnose returns the error for a replica that differs from the reference. It first runs controls,
-// which only apply the log. It blames the scenario s only if all controls agree with the reference
-// up to the difference, or if the scenario's clock explains the difference.
+// diagnose returns the error for a replica that has played the scenario s, and differs from the
+// reference. To rule out nondeterminism, it first runs controls: replicas that only apply the log.
+// It blames s if all controls agree with the reference up to the difference, or if the clock that s
+// sets explains the difference. Otherwise it blames nondeterminism.
 func (c *checker) diagnose(s scenario, d difference) error {
 	end := int(d.at+1) / 2
 	var controls []observations
@@ -123,13 +124,14 @@ func report(subject, want, got string, s scenario) error {
 		"%s.\n%s", subject, quote(want, common), quote(got, common), where, s.story, s.cause)
 }
 
-// maxObvious is the longest common prefix after which a reader sees a difference without help.
+// maxObvious is the longest common prefix of two values at which a reader still spots their
+// difference. For a longer prefix, the error message points out where they differ.
 const maxObvious = 30
 
 // maxQuoted is how many bytes of a command, reply or state a message shows.
 const maxQuoted = 200
 
-// quote returns s as a Go string. Of a long string, it returns the part around an offset.
+// quote returns s as a quoted Go string. If s is long, it quotes only the part around offset.
 func quote(s string, offset int) string {
 	if len(s) <= maxQuoted {
 		return strconv.Quote(s)

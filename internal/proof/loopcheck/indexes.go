@@ -23,7 +23,8 @@ const causeSharedIndex = "The loop probably takes Entry.Index for the ID of a co
 const causeCountedIndexes = "That is correct if the loop means to count log entries. Several " +
 	"commands may share an index, so Entry.Index neither counts nor identifies commands."
 
-// pairing gives each pair of consecutive commands two log indexes.
+// pairing splits the commands into consecutive pairs, and assigns their log indexes. The two
+// commands of a pair can share an index.
 type pairing struct {
 	shift    int // 0, or 1 if the first pair has only one command
 	base     int // is added to all indexes
@@ -50,9 +51,11 @@ func (c *checker) checkSharedIndexes() error {
 	return nil
 }
 
-// checkPairs reports a difference only if it shows with many bases and distances. The controls may
-// agree by chance, for example if the loop seeds random numbers with the index, or remembers a
-// command for a number of indexes that is a multiple of the distance.
+// checkPairs compares a replica in which pairs of commands share a log index with two controls in
+// which they do not. It reports a difference only if it shows with many values of pairing.base and
+// pairing.distance, because in a single run the controls may agree by chance. That can happen if
+// the loop seeds random numbers with the index, or remembers a command for a number of indexes that
+// is a multiple of the distance.
 func (c *checker) checkPairs(shift int) error {
 	suspects := slices.Sorted(maps.Keys(c.reference))
 	s := scenario{
@@ -90,9 +93,10 @@ func (c *checker) checkPairs(shift int) error {
 	return nil
 }
 
-// losesCommands reports whether a loop skips the second command of an index, or lets it overwrite
-// the first. Those commands then get no replies, or their content matters less than with an index
-// of their own. shared and near are the observations with gaps of 0 and 1.
+// losesCommands reports whether the loop loses one of two commands that share a log index: it skips
+// the second, or lets it overwrite the first. A lost command gets no reply, or replacing it changes
+// the observations less than when it has an index of its own. shared holds the observations with
+// shared indexes, and near those with indexes that are 1 apart.
 func (c *checker) losesCommands(p pairing, shared, near observations) bool {
 	var firsts, seconds []int
 	for i := p.shift; i+1 < len(c.log); i += 2 {
@@ -115,7 +119,7 @@ func (c *checker) losesCommands(p pairing, shared, near observations) bool {
 			p.gap = gap
 			r := c.run(s, len(s.log))
 			if r.err != nil {
-				return false // the program need not accept a log that its test does not have
+				return false // s.log is made up, so the program may reject it
 			}
 			byGap[gap] = influenceOf(replaced, original, r.seen)
 		}
@@ -129,7 +133,7 @@ type influence int
 
 const (
 	noInfluence    influence = iota
-	briefInfluence           // on their own replies, and on the state until the next command
+	briefInfluence           // only on their replies, and on the state right after them
 	lastingInfluence
 )
 
@@ -147,13 +151,14 @@ func influenceOf(replaced []int, before, after observations) influence {
 	return briefInfluence
 }
 
-// isHarmedBySharing reports whether sharing an index has changed the observation at a point in a
-// way that suggests a fault. shared, near and far are the observations with gaps of 0, 1 and 2.
+// isHarmedBySharing reports whether sharing a log index has changed the observation at a point in a
+// way that suggests a fault. shared holds the observations of a replica in which pairs of commands
+// share an index. In near and far, the indexes of a pair are 1 and 2 apart.
 //
-// If the controls near and far agree with the reference, the observation does not depend on
-// indexes, and any change counts. If they agree only with each other, it may change, as in a loop
-// that numbers the commands within each index. A change then counts only if the command has left no
-// trace: an empty reply, or an unchanged state.
+// If near and far agree with the reference, the observation does not depend on indexes, and any
+// change counts. If they agree only with each other, a correct loop may still observe something
+// else in shared, for example because it numbers the commands within each index. A change then
+// counts only if the command has left no trace: an empty reply, or an unchanged state.
 func (c *checker) isHarmedBySharing(at point, shared, near, far observations) bool {
 	got, isObserved := shared[at]
 	switch {

@@ -24,7 +24,8 @@ import (
 // notes to a file, and exits. The child's output and exit code are ignored.
 
 const (
-	// orderVariable is the environment variable that gives a child process its order, as JSON.
+	// orderVariable is the environment variable that tells a child process which call of Check to run.
+	// Its value is an order, as JSON.
 	orderVariable = "DRYSTONETEST_LOOP_CHILD"
 	// childTimeout includes the time that the test takes to reach its call of Check.
 	childTimeout = 30 * time.Second
@@ -39,22 +40,23 @@ const (
 // order tells a child process which call of Check it is started for.
 type order struct {
 	Test   string
-	Call   int    // counts the test's calls, from 1
+	Call   int    // which of the test's calls of Check, from 1
 	Result string // the file for the notes
 }
 
 var (
 	// ownOrder is nil unless this process is a child that a check has started.
 	ownOrder = takeOrder()
-	// A child gets the environment and the working directory with which this process started, even if
-	// tests have changed them since.
+	// A child's environment is based on the one with which this process started, even if tests have
+	// changed it since. The same holds for the working directory.
 	startEnvironment = os.Environ()
 	startDir, _      = os.Getwd()
 
 	callCounts sync.Map // from a *testing.T to the int number of its calls of Check
 )
 
-// takeOrder removes the order from the environment, so that no further process inherits it.
+// takeOrder returns the order that the parent process has passed in orderVariable, or nil. It
+// unsets the variable, so that no further process inherits it.
 func takeOrder() *order {
 	o := new(order)
 	if json.Unmarshal([]byte(os.Getenv(orderVariable)), o) != nil {
@@ -75,8 +77,8 @@ func countCall(t *testing.T) int {
 	return call
 }
 
-// runAsChild checks a failing Restore and exits, if the order is for this call. It skips the
-// cleanup of the test, which might remove files that the parent still needs.
+// runAsChild checks a failing Restore and exits, if this child process was started for this call of
+// Check. It skips the cleanup of the test, which might remove files that the parent still needs.
 func (c *checker) runAsChild(call int) {
 	if ownOrder.Test != c.t.Name() || ownOrder.Call != call {
 		return
@@ -89,13 +91,13 @@ func (c *checker) runAsChild(call int) {
 	writeNotes([]Note{{Text: noteExited}})
 	c.checkCutRestore()
 	writeNotes(c.notes)
-	os.Exit(1) // package testing turns the code 0 into a panic, if its flags say so
+	os.Exit(1) // with -test.paniconexit0, the code 0 would cause a panic
 }
 
 // checkInChild has a child process check a failing Restore, and adds that child's notes.
 func (c *checker) checkInChild(call int) {
 	if !testing.Testing() {
-		return // any other program would ignore -test.run
+		return // only a test binary can run one test again
 	}
 	if hasTestMain() {
 		c.note(noteTestMain)

@@ -25,9 +25,9 @@ type Process struct {
 	exited chan struct{} // closed when the program has returned or panicked
 
 	onDisk    bool          // valid once opened is closed
-	position  []byte        // likewise
+	position  []byte        // valid once opened is closed
 	format    func() string // valid once the loop has begun; may be nil
-	panicked  string        // the value and the stack; valid once exited is closed
+	panicked  string        // the panic's value and stack; valid once exited is closed
 	goroutine atomic.Value  // the string with which the program's stack trace begins
 }
 

@@ -22,13 +22,13 @@ type replica struct {
 	process *Process
 	leave   func() // undoes the process's clock and time zone
 	machine statemachine.Machine
-	disk    *diskstate.Machine // the same machine, or nil after OpenLog
-	views   []*view            // not written yet
+	disk    *diskstate.Machine // machine, if the state is on disk; otherwise nil
+	views   []*view            // the snapshots that were taken, but not written yet
 
 	// What a node would have in its data directory.
 	incarnation int
 	journal     *disk.Mem
-	base        snapshot // the one that was restored last
+	base        snapshot // the snapshot that was restored last
 
 	applied int // how many commands the machine has applied
 	durable int // how many commands the program must have stored
@@ -152,8 +152,8 @@ func (r *replica) applyNext() {
 	}
 }
 
-// flush makes a program with a state on disk commit the applied commands. It then observes the
-// state, of any program.
+// flush makes the program commit the applied commands, if its state is on disk. In either case it
+// then observes the state.
 func (r *replica) flush() {
 	if m := r.disk; m != nil {
 		r.step("at the Flush "+r.checker.after(r.applied), func() error {
@@ -168,7 +168,7 @@ func (r *replica) flush() {
 func (r *replica) observeState() {
 	p := r.process
 	if r.err != nil || p.format == nil || r.disk != nil && r.disk.Op() > uint64(r.applied) {
-		return // during a replay, a state on disk is ahead of the machine
+		return // while the log is replayed, the state on disk is ahead of r.applied
 	}
 	var state string
 	done := r.step("in the function of CompareState, "+r.checker.after(r.applied), func() error {
@@ -212,7 +212,7 @@ func (r *replica) freeze() *view {
 	return v
 }
 
-// writeViews writes the open views.
+// writeViews writes the snapshots that have been taken, but not written yet.
 func (r *replica) writeViews() {
 	views := r.views
 	r.views = nil
@@ -236,7 +236,7 @@ func (r *replica) restore(s snapshot) {
 	if r.err != nil {
 		return
 	}
-	if r.disk != nil { // as after a repair, so that the machine disregards the stored position
+	if r.disk != nil { // a new incarnation makes the machine disregard the stored position
 		r.incarnation++
 		r.journal = disk.NewMem(0)
 		if err := r.disk.Open(r.journal.Dir(), "cluster", strconv.Itoa(r.incarnation)); err != nil {

@@ -7,10 +7,10 @@ import (
 
 // scenario is what happens to one replica. After play, the replica applies the rest of the log.
 type scenario struct {
-	story string // completes "a copy that"
+	story string // describes the replica in errors, after the words "a copy that"
 	cause string // the likely cause if this replica differs from the reference
 
-	clock    time.Time      // at its start, in a bubble; zero for the real clock
+	clock    time.Time      // the start time of a fake clock; zero for the real clock
 	zone     *time.Location // its time.Local, unless nil
 	stepwise bool           // a state on disk gets Flush after each log entry
 	pairing  *pairing       // gives the commands their Entry.Index, unless nil
@@ -56,7 +56,8 @@ const (
 		"changes the state. Read through the open transaction."
 )
 
-// checkClocks varies the clock, the time zone, and on disk how many commands share a Flush.
+// checkClocks runs replicas with other clocks and time zones. If the state is on disk, it also runs
+// a replica that gets a single Flush for all commands.
 func (c *checker) checkClocks() error {
 	var scenarios []scenario
 	for _, clock := range clocks {
@@ -135,7 +136,8 @@ func (c *checker) restoring(s snapshot) scenario {
 	}
 }
 
-// checkLateViews freezes one replica at each cut, and writes the views only after later commands.
+// checkLateViews checks that a snapshot is not affected by later commands. It freezes one replica
+// at each cut, and writes these snapshots only at the end of the log.
 func (c *checker) checkLateViews() error {
 	if !c.freezes {
 		return nil

@@ -10,7 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/service/application"
 )
 
-// confirmations is how often the bytes of snapshots must show a fault before it is reported.
+// confirmations is how many runs must show a fault that could be chance, such as a difference in
+// the bytes of snapshots, before it is reported.
 const confirmations = 20
 
 // snapshot is a saved state. The zero value is a snapshot of no bytes, which a program with a state
@@ -73,10 +74,10 @@ func isPermutation(a, b string) bool {
 	return surplus == [256]int{}
 }
 
-// checkOverwrittenBytes detects old data that survives a Restore but shows in no reply. The
-// scenario overwriting applies as many commands as old gives, restores s, and saves the resulting
-// state in again. It is a fault if again is larger than s in every run, although a new replica
-// always reproduces s.
+// checkOverwrittenBytes detects old data that survives a Restore but shows in no reply. In the
+// scenario overwriting, a replica applies the first old commands, restores s, and saves a new
+// snapshot, which is stored in *again. It is a fault if the new snapshot is larger than s in every
+// run, although an empty replica that restores s always saves s again.
 //
 // A correct Restore may leave an empty map where s has none, which also makes the snapshot larger.
 // So the check skips an s that is no larger than the empty state, and blames a replica that was
@@ -109,9 +110,9 @@ func (c *checker) checkOverwrittenBytes(
 	return report("the next snapshot", s.state(), again.state(), overwriting)
 }
 
-// checkViewBytes detects that the function which the loop passes to Freeze reads the live state,
-// even if no reply shows it. A view that is written late then always has the bytes of the later
-// state, instead of the state at its Freeze.
+// checkViewBytes detects a Freeze function that reads the live state instead of a copy, even if no
+// reply shows that. It freezes a replica, applies commands, and only then writes the snapshot. It
+// is a fault if that snapshot has the bytes of the later state in every run.
 func (c *checker) checkViewBytes() error {
 	if c.formatsState {
 		return nil

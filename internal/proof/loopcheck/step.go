@@ -13,8 +13,9 @@ import (
 var (
 	// stepTimeout is how long a program may take to start, to handle an entry, or to return.
 	stepTimeout = 10 * time.Second
-	// viewTimeout is how long a step may take before the open views are written. A correct loop may
-	// wait for a view, which holds a lock or keeps bbolt from growing its memory map.
+	// viewTimeout is how long a step may block before the pending snapshots (views) are written. A
+	// correct loop may have to wait for that, because a view may hold a lock, or keep bbolt from
+	// growing its memory map.
 	viewTimeout = 25 * time.Millisecond
 	// exitTimeout is how long a program that has already failed may take to return.
 	exitTimeout = time.Second
