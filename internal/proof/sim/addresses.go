@@ -10,23 +10,24 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// Machines move to other addresses, one at a time or all at once. The --cluster of each start has
-// the present address of every machine that has moved, in any order, and may lack the others. In
-// other runs, one machine keeps advertising a DNS name that no longer leads to it.
+// Machines move to other addresses, one at a time or all at once. When a node starts, its --cluster
+// has the present address of every machine that has moved, in any order. It may lack the machines
+// that have not moved. In other runs no machine moves, but one keeps advertising a DNS name that no
+// longer leads to it.
 
-// hintsOnly is the property that a member sends its hello only to an address that some node has
-// advertised. To an address that it has only from --cluster, it sends nothing but an inquiry about
-// which node listens there.
+// hintsOnly is the property that a member treats the addresses in --cluster only as hints. It first
+// asks which node listens at such an address, and sends its hello only to an address that some node
+// has advertised. Dialing a vacant ID is the exception.
 const hintsOnly = "Hints Only"
 
 var (
 	markAllMoved      = newMark("all moved")       // all members moved at the same time
-	markListReordered = newMark("list reordered")  // a member started with such a --cluster
-	markListShortened = newMark("list shortened")  // likewise
+	markListReordered = newMark("list reordered")  // a member's --cluster was out of order
+	markListShortened = newMark("list shortened")  // a member's --cluster lacked a founder
 	markWrongGuess    = newMark("wrong own entry") // a member guessed its own address wrongly
 	markFoundByHint   = newMark("found by hint")   // a search has found a member
-	markFoundBySource = newMark("stale DNS")       // a search found one at its source address
-	markTwoStale      = newMark("two stale names") // the two machines must find each other
+	markFoundBySource = newMark("stale DNS")       // a member was found at its source address
+	markTwoStale      = newMark("two stale names") // two machines had stale DNS entries
 )
 
 // strangerAddress appears in some --cluster lists. A node of another cluster listens there.
@@ -40,14 +41,14 @@ type moving struct {
 
 // mayMove reports whether machines may change their addresses now.
 func (w *world) mayMove() bool {
-	needsListed := w.plan.founding && !w.founded() // a stored list has the present addresses
+	needsListed := w.plan.founding && !w.founded() // Bootstrap's lists name the present addresses
 	needsListed = needsListed || w.careless.doubles != nil
 	return w.story == nil && !w.healing && !w.hasStaleDNS() && !needsListed
 }
 
-// hasStaleDNS reports whether this run has a stale DNS entry instead of address changes. A machine
-// with a stale entry can be found only by the machines that it can reach, and it cannot join. So
-// only runs without membership changes qualify.
+// hasStaleDNS reports whether this run has a stale DNS entry instead of address changes. Only runs
+// without membership changes do, because a machine with a stale entry cannot join: other machines
+// can find it only after it has connected to them.
 func (w *world) hasStaleDNS() bool {
 	return w.story == nil && w.plan.churn == 0 && w.Options.Seed%7 < 3
 }
@@ -130,7 +131,8 @@ func (h *server) sourceAddress() string {
 	return h.address
 }
 
-// refreshDNS ends a machine's stale DNS entry, because the leader must reach it for a join.
+// refreshDNS lets a machine's advertised address reach it again, if its DNS entry was stale. It is
+// called when the machine asks to join, for which the leader must reach it.
 func (h *server) refreshDNS() {
 	if slices.Contains(h.world.moving.stale, h) {
 		h.world.addresses[h.address] = h
@@ -161,9 +163,10 @@ func (w *world) planAllMove() {
 	})
 }
 
-// addList adds --cluster to the configuration of a starting node. A member's list may give any
-// address for any ID. The member's own address is correct, because package nodeconfig finds its
-// entry, unless the member has moved.
+// addList adds --cluster to the configuration of a starting node. If the node is already a member,
+// its list may lack machines, or give their IDs the wrong addresses. The node still gets its own
+// address right, as package nodeconfig would, except that a node that has moved may guess it
+// wrongly.
 func (h *server) addList(c *membership.Config, isMember bool) {
 	w, r := h.world, &h.world.moving.random
 	c.Cluster = make(map[uint64]string)
@@ -200,8 +203,8 @@ func (h *server) addList(c *membership.Config, isMember bool) {
 	}
 }
 
-// checkDial checks the address to which a node is about to send its hello. Only a vacant ID is
-// dialed at its address in --cluster.
+// checkDial fails the run if a node is about to send its hello to strangerAddress, which it can
+// have only from --cluster. That is allowed only if the ID that it dials has been vacant.
 func (h *server) checkDial(p *contact) {
 	wasVacant := h.world.check.wasVacant[uint64(p.id)]
 	if p.address == strangerAddress && !wasVacant {

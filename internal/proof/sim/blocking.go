@@ -10,10 +10,11 @@ import (
 // This file has the blocking writes and reads of an Application. They wait like a service's
 // requests: with api.Wait.Strict set, and without names to wait for.
 
-// strictWait is broken if a request that waits strictly runs when it is not ready, or too late.
+// strictWait is the property that a request with api.Wait.Strict runs only when it is ready, and
+// that no attempt starts too late.
 const strictWait = "Strict Wait"
 
-// blocks decides at random whether an operation of an application waits until it is ready. In the
+// blocks decides at random whether an application's operation blocks until it is ready. In the
 // liveness phase only one in eight does, because the cluster must then complete operations at a
 // minimum rate.
 func (c *clients) blocks(op *operation) bool {
@@ -68,9 +69,9 @@ func (c *clients) drawAdmit() func(ask func([]byte) []byte) api.Code {
 	}
 }
 
-// checkStrictStart checks an attempt that a node is about to propose, before its new node-assigned
-// ID is recorded. Only the first attempt, and an attempt that replaces a fenced one, may start
-// after api.Wait.AtMostMs.
+// checkStrictStart fails the run if a node proposes a request with api.Wait.Strict again after
+// api.Wait.AtMostMs has passed. That is allowed only if the previous proposal was fenced. It must
+// be called before the new proposal's ID is recorded in a.named.
 func (c *clients) checkStrictStart(h *server, a *attempt) {
 	if a.strict == nil || a.named == (api.RequestID{}) || h.clock() < a.takenAt+a.strict.AtMostMs {
 		return
@@ -93,7 +94,8 @@ func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult)
 	case known && ready != want:
 		h.fail(rightAnswer, "finds %q ready at entry %d: %v; in the log: %v", q.Query, r.Index, ready,
 			want)
-	case !ready || q.Kind != api.TryQuery || r.Index != t.Index: // the model keeps no older replies
+	// The model can check only the reply of a blocking read that was ready at the newest index.
+	case !ready || q.Kind != api.TryQuery || r.Index != t.Index:
 	case !bytes.Equal(r.Reply, t.answer(q.Query, r.Index)):
 		h.fail(rightAnswer, "answers the blocking read %q at entry %d with %q, unlike the log", q.Query,
 			r.Index, r.Reply)
@@ -101,8 +103,8 @@ func (c *clients) checkReadiness(h *server, q *replica.Query, r *api.ReadResult)
 }
 
 // checkForwarded verifies the result of a readiness check that no client of this node has
-// requested. A leader may run such a check for a client of a lagging node, so checkForwarded
-// records the last entry at which the result was "not ready".
+// requested, such as one that a leader runs for a lagging node. If the result is "not ready", it
+// records the log index, so that mustWake lets the lagging node leave the request asleep.
 func (c *clients) checkForwarded(h *server, q *replica.Query, r *api.ReadResult) {
 	c.checkReadiness(h, q, r)
 	if history := c.world.truth.historyOf(q.Query); history != nil && !api.Ready(r.Reply) {
@@ -110,9 +112,9 @@ func (c *clients) checkForwarded(h *server, q *replica.Query, r *api.ReadResult)
 	}
 }
 
-// checkSleepers checks that no wake-up is lost. If the model finds a command ready at the entry
-// that the node has applied, and a request with that command sleeps there, then another request
-// with the same command must be awake.
+// checkSleepers checks that no wake-up is lost on the node h. If a request sleeps although the
+// model finds its command ready at the index applied, another request with the same command must be
+// awake.
 func (c *clients) checkSleepers(h *server, applied uint64) {
 	var sleepers []*operation
 	covered := map[string]bool{} // commands with a request that is awake, or that were checked

@@ -19,20 +19,23 @@ import (
 
 var (
 	markFounderDoubled = newMark("founder doubled")
-	markDoubleFounded  = newMark("double founded") // the cluster has the second machine
-	markDoubleStopped  = newMark("double stopped") // no cluster had formed by then
-	markFounderWiped   = newMark("founder wiped")  // before another had started
+	markDoubleFounded  = newMark("double founded") // the duplicate machine became the member
+	// markDoubleStopped is reached if the duplicate machines are stopped before a cluster has formed.
+	markDoubleStopped = newMark("double stopped")
+	markFounderWiped  = newMark("founder wiped") // while another founder had yet to start
 )
 
-// careless holds the state of a run whose first start has one of these mistakes.
+// careless holds the state of a run in which the operator starts two founders with one ID, or wipes
+// a founder before the cluster has formed.
 type careless struct {
 	random  random    // separate, so that it does not shift the seed's other random draws
-	doubles []*server // the second machines, until an operator has dealt with them
+	doubles []*server // machines that duplicate a founder's ID, until an operator steps in
 	surplus []*server // the machines that an operator has told to join instead
 }
 
-// planCarelessStart may plan one of the two mistakes. In these seeds, all founders have the newest
-// release.
+// planCarelessStart may plan an operator's mistake at the cluster's first start: a duplicate
+// founder, or a founder that is wiped early. In the seeds that it selects, all founders have the
+// newest release.
 func (w *world) planCarelessStart() {
 	seed := w.Options.Seed
 	if w.story != nil || w.plan.nodes < 2 || seed%12 != 7 && seed%12 != 10 || !w.strikes(churn) {
@@ -161,9 +164,9 @@ func (w *world) hasFoundedOrIsDoubled(h *server) bool {
 	return h.record.cluster != "" || slices.ContainsFunc(w.careless.doubles, isDouble)
 }
 
-// stopDoubles removes the second machines while no cluster has formed, and restarts the founders
-// with the right list. It wipes the founders' directories only if one of them has confirmed a
-// second machine as its peer.
+// stopDoubles withdraws the machines that duplicate a founder's ID, while no cluster has formed. It
+// restarts the founders with the right --cluster. It wipes their directories only if one of them
+// has stored a duplicate as its peer.
 func (w *world) stopDoubles() {
 	x, founders := &w.careless, w.hosts[:w.plan.nodes]
 	w.reach(markDoubleStopped)
@@ -191,7 +194,7 @@ func (w *world) isDouble(p storage.PeerIdentity) bool {
 	})
 }
 
-// tellToJoin restarts a machine with --join. It is refused until its ID is vacant.
+// tellToJoin restarts a machine with --join. The cluster refuses it until its node ID is vacant.
 func (w *world) tellToJoin(h *server) {
 	w.trace.line(h, "is told to join instead")
 	w.careless.surplus = append(w.careless.surplus, h)

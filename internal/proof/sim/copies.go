@@ -14,9 +14,9 @@ import (
 // property Identity checks that: no two directories become members under one incarnation.
 
 var (
-	markJoinerCopied  = newMark("joiner copied")        // before or during its join
+	markJoinerCopied  = newMark("joiner copied")        // a joiner, before or during its join
 	markFounderCopied = newMark("founder copied")       // before its cluster had formed
-	markTakenOver     = newMark("admission taken over") // by a later start, or by a copy
+	markTakenOver     = newMark("admission taken over") // by a restarted or copied joiner
 )
 
 // maxImages bounds the copies of one run, because each is a further machine.
@@ -30,13 +30,13 @@ type images struct {
 	// were copied, the copies would form a second cluster with the remaining founder once that is
 	// wiped.
 	founder raft.NodeID
-	wiped   raft.NodeID // the only other founder that has been wiped since, or 0
+	wiped   raft.NodeID // the one other founder wiped after the copy was made, or 0
 }
 
-// mayWipe reports whether a machine may be wiped. Once a founder has been copied, only one other
-// founder may be, and mayWipe records which. The copy remembers the incarnation that each empty
-// directory pledges to it, so it could form a second cluster with founders that were wiped one
-// after another.
+// mayWipe reports whether a machine may be wiped. Once a founder has been copied, only one of the
+// other founders may ever be wiped, and mayWipe records which. With more, the copy could form a
+// second cluster: it remembers each wiped founder that it meets, even if they are wiped one after
+// another.
 func (x *images) mayWipe(h *server) bool {
 	if x.founder == 0 || h.listed == nil || h.id == x.founder {
 		return true
@@ -45,9 +45,9 @@ func (x *images) mayWipe(h *server) bool {
 	return x.wiped == h.id
 }
 
-// planImage may schedule a copy of the directory of a process that has just started and has no
-// cluster. It may also kill that process, so that a copy or a later start finds that an earlier
-// start has already been admitted.
+// planImage may schedule a copy of the data directory of a process that has just started and has no
+// cluster. It may also schedule a kill of that process during its join. The copy, or the restarted
+// node, can then find that the killed process has already been admitted.
 func (h *server) planImage() {
 	w, r := h.world, &h.world.images.random
 	if w.story != nil || w.healing || w.plan.churn == 0 || h.identity.Cluster != "" {
@@ -85,7 +85,8 @@ func (h *server) makeImage() {
 	mem.SetQuota(0)
 	var launch func()
 	launch = func() {
-		// A founder's copy that runs before the first election counts as the copy of a member.
+		// A founder's copy waits for the first commit. Any earlier, it would count as the copy of a
+		// member.
 		if isFounder && (!w.founded() || len(w.check.committed) == 0) {
 			w.disturb(100*ms, launch)
 			return
@@ -144,9 +145,9 @@ func (c *checker) announces(h *server) {
 	}
 }
 
-// retire is called when the directory r has become a member under the incarnation member. It gives
-// an empty record to every other incarnation that r has announced. Those incarnations have no log,
-// whatever the directory stores from now on.
+// retire is called when the directory r has become a member under the incarnation member. Earlier
+// starts of r may have announced other incarnations. retire gives each of them an empty record, so
+// that the checker does not credit them with the log that r stores from now on.
 func (c *checker) retire(r *record, member string) {
 	for _, earlier := range r.announced {
 		if earlier != member && c.directories[earlier] == r {
@@ -158,9 +159,10 @@ func (c *checker) retire(r *record, member string) {
 	r.announced = nil
 }
 
-// mayBeTakenOver reports whether the member held may be dismissed without an operator's request,
-// because another start takes over its admission. Another start of its directory or of a copy must
-// have presented itself, and the log must not show that the member has taken part.
+// mayBeTakenOver reports whether the leader may remove the member held without an operator's
+// request, to admit another process in its place. That process must come from the same directory or
+// from a copy, and must have announced itself. Also, held must be a founder, or a learner that the
+// roster has not yet confirmed.
 func (c *checker) mayBeTakenOver(f *configuration, held members.Entry) bool {
 	r := c.directories[held.Incarnation]
 	if r == nil || r.origin().starts < 2 {

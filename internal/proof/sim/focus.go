@@ -34,7 +34,7 @@ func (p *plan) applyFocus(r *random, o Options) {
 	p.churn, p.moment, p.loss, p.serverMean = 0, 0, min(p.loss, 10_000), min(p.serverMean, second)
 	p.mixed, p.slowLinks, p.weighed, p.trials = false, false, false, false
 	p.saveMean, p.reads = min(p.saveMean, 20*ms), min(p.reads, 200_000)
-	p.maxInflight = 64 << 20 // the small budget admits one blocked request, and no large value
+	p.maxInflight = 64 << 20 // a small limit would admit just one blocked request, and no large value
 	f := focuses[turn/2-1]
 	p.focus = f.name
 	f.apply(p, r)
@@ -85,9 +85,10 @@ func (p *plan) focusOnFullDisks(r *random) {
 	}
 }
 
-// exposeWaste sets up a run for the property Bounded Waste. Followers with a hung applier or a full
-// disk get new leaders often, and the entries are too large for a probe. The network is fast and
-// reliable, so that it gives no reason to send a message again.
+// exposeWaste sets up a run in which a leader is likely to violate Bounded Waste, if it can.
+// Followers often make no progress, because of a hung applier or a full disk, and the leader
+// changes often. Entries are too large to be sent with a probe. The network is fast and reliable,
+// so it justifies no repeated message.
 func (p *plan) exposeWaste() {
 	p.every = faultRates{faultFull: 6 * second, faultHang: 20 * second, faultTransfer: second}
 	p.snapEntries = 100_000
@@ -103,7 +104,8 @@ func (p *plan) exposeWaste() {
 	p.raft.TrailingBytes = 1 << 20
 }
 
-// focusOnRetries makes outcomes unknown, so that originals, retries and fences race to the log.
+// focusOnRetries causes many unknown outcomes, so that a request, its retries and its fence race to
+// the log.
 func (p *plan) focusOnRetries(r *random) {
 	p.every = faultRates{faultClog: 500 * ms, faultReset: 4 * second, faultTransfer: 4 * second}
 	p.keyed, p.inSession, p.asks, p.reuse = 100_000, 0, 300_000, 200_000

@@ -11,31 +11,33 @@ import (
 
 // In some runs the first nodes have no --cluster. They wait, and their programs call Node.Bootstrap
 // with the list of founders. Each program passes the list in its own order, and may pass a wrong
-// list at first. Several founders may share an early list, which lacks the last founder or has its
-// former address. One of the nodes on the early list has the final list from the start. The
-// property Liveness fails if founders have bound themselves to the early list.
+// list at first. Several founders may begin with the same outdated list, the early list, which
+// lacks the last founder or has its former address. At least one node on that list uses the final
+// list from the start, so the early list can never form a cluster. The property Liveness fails if
+// founders stay bound to it.
 //
-// There may also be two rivals: nodes with a list of their own, as release 0.7 has stored it, which
-// shares one node with the founders' list. Once that shared node has connected to a founder, it may
-// restart with the rivals' list. The property Identity fails if a second cluster forms.
+// There may also be two rivals: extra nodes that try to form a cluster of their own, with a list
+// that release 0.7 has stored. One founder, the shared founder, is on their list too. Once it has
+// connected to another founder, it may restart with the rivals' list. The property Identity fails
+// if a second cluster forms.
 
 // oneList is the property that two nodes without a cluster connect only if their programs have the
 // same list of founders, and that a node that has confirmed a list enters no other cluster.
 const oneList = "One List"
 
 var (
-	markListStored    = newMark("list stored")    // by a waiting node
-	markListsDiffer   = newMark("lists differ")   // a node has detected the conflict
-	markListWithdrawn = newMark("list withdrawn") // the call has timed out, and the node still waits
-	markEarlyList     = newMark("early list")     // a founder has proposed it
-	markRivalRefused  = newMark("rival refused")  // by the shared node, after a restart
+	markListStored    = newMark("list stored")    // a waiting node stored the founders
+	markListsDiffer   = newMark("lists differ")   // a node saw a peer with other founders
+	markListWithdrawn = newMark("list withdrawn") // Bootstrap timed out, and the node still waits
+	markEarlyList     = newMark("early list")     // a founder proposed an outdated list
+	markRivalRefused  = newMark("rival refused")  // the shared founder refused the rivals' list
 )
 
 // founding is the state of the calls of Node.Bootstrap.
 type founding struct {
 	random    random   // separate, so that it does not shift the seed's other random draws
-	early     []string // the list of the first calls; nil: there is none
-	rivals    []string // the rivals' list; nil: there are no rivals
+	early     []string // an outdated list, which some founders pass at first; may be nil
+	rivals    []string // the list of the nodes that try to form a second cluster; may be nil
 	shared    *server  // the founder that is also on the rivals' list
 	confirmed bool     // the shared founder has connected to another founder
 }
@@ -44,7 +46,8 @@ type founding struct {
 // of them have the newest release.
 func usesBootstrap(seed uint64) bool { return seed%12 == 1 || seed%12 == 4 }
 
-// drawFounding gives the first machines their lists, and may add the rivals.
+// drawFounding gives the first machines their lists of founders. It may add two rivals, which try
+// to form a second cluster.
 func (w *world) drawFounding() {
 	if !w.plan.founding {
 		return
@@ -63,7 +66,7 @@ func (w *world) drawFounding() {
 		return
 	}
 	x.shared = pick(&x.random, w.hosts[0], w.hosts[0], pick(&x.random, w.hosts...))
-	group := []*server{x.shared, w.newHost(2), w.newHost(3)} // the IDs that their list gives them
+	group := []*server{x.shared, w.newHost(2), w.newHost(3)} // a node's ID is its position in the list
 	x.rivals = addressesOf(group)
 	for _, h := range group[1:] {
 		h.founders = x.rivals
@@ -80,7 +83,7 @@ func (w *world) drawEarlyList(final []string) {
 	last := len(final) - 1
 	x.early = slices.Clone(final[:last])
 	knowing := w.hosts[last-1]
-	if len(final) == 3 || x.random.below(2) == 0 { // the last founder has moved
+	if len(final) == 3 || x.random.below(2) == 0 { // the list has the last founder's old address
 		x.early = append(x.early, final[last]+"-before")
 		knowing = nil
 	}
@@ -91,8 +94,8 @@ func (w *world) drawEarlyList(final []string) {
 	}
 }
 
-// inheritList gives a rival, at its first start, the stored list that release 0.7 would have left.
-// That release stored a list as soon as the two rivals agreed on it.
+// inheritList stores the rivals' list of founders in a rival's identity, at its first start. This
+// imitates release 0.7, which stored a list as soon as two nodes agreed on it.
 func (h *server) inheritList(id *storage.Identity) {
 	if !h.isRival() || !h.callsBootstrap() || id.Peers != nil {
 		return
@@ -152,8 +155,8 @@ func (h *server) callBootstrap() {
 	})
 }
 
-// drawList returns the list for one call of Node.Bootstrap. isRival reports that the shared founder
-// is passing the rivals' list instead of its own.
+// drawList returns the list of founders for one call of Node.Bootstrap. isRival reports that h is
+// the founder that both lists name, and is now passing the rivals' list instead of its own.
 func (h *server) drawList() (list []string, isRival bool) {
 	w, x := h.world, &h.world.founding
 	list = slices.Clone(h.founders)
@@ -171,8 +174,9 @@ func (h *server) drawList() (list []string, isRival bool) {
 	return slices.Concat(list[at:], list[:at]), false
 }
 
-// checkLists checks the property One List for a connection that a node has accepted. If this is the
-// shared founder's first connection to another founder, checkLists may kill the shared founder.
+// checkLists checks the property One List for a connection that a node has accepted. The first time
+// that founding.shared connects to another founder, checkLists may also kill it, so that it
+// restarts with the rivals' list.
 func (w *world) checkLists(c *conn) {
 	x := &w.founding
 	if !c.from.callsBootstrap() || !c.to.callsBootstrap() {

@@ -47,9 +47,9 @@ func (h *server) updateIdleness(ticked bool) {
 	}
 }
 
-// carryOutIdle replaces carryOut at a tick that a real node would skip, and fails the run because
-// the tick has effects. An entry that corrects the log's wall clock is allowed, because no timer
-// can predict a change of the node's clock.
+// carryOutIdle is called in place of carryOut if a tick that a real node would skip has effects.
+// Such a tick must have none, so carryOutIdle fails the run. The exception is an entry that
+// corrects the log's wall clock, because a node cannot foresee that its clock will jump.
 func (h *server) carryOutIdle(fx *host.Effects) {
 	if h.idle != (idleness{}) && !correctsWallClock(fx) {
 		h.fail(idleTicks, "has effects at a tick that it may skip: %+v", *fx)

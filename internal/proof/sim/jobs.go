@@ -11,8 +11,8 @@ import (
 )
 
 // jobs is a service with two queues of numbered jobs. A command or query is two bytes, a verb and a
-// queue. 'a' adds up to three jobs, 't' takes the oldest job, and 'p' reads it. 't' and 'p' block
-// while the queue is empty. The service emits no offers (wake-ups for waiting requests).
+// queue. 'a' adds one to three jobs, 't' takes the oldest job, and 'p' and 's' read it. 't' and 'p'
+// block while the queue is empty. The service emits no offers (wake-ups for waiting requests).
 type jobs struct{ Added, Taken [2]int }
 
 func (j *jobs) Traits() statemachine.Traits {
@@ -36,7 +36,7 @@ func (j *jobs) Apply(ctx *statemachine.Context, c []byte) statemachine.Outcome {
 }
 
 func (j *jobs) Query(_ *statemachine.Context, c []byte) statemachine.Outcome {
-	if len(c) != 2 || j.MustWait(c) { // a node that lists the members reads with an empty query
+	if len(c) != 2 || j.MustWait(c) { // listing the members sends an empty query
 		return statemachine.Outcome{Reply: []byte("none")}
 	}
 	return statemachine.Outcome{Reply: strconv.AppendInt([]byte{'A' + c[1]}, int64(j.Taken[c[1]]), 10)}
@@ -55,7 +55,7 @@ func (j *jobs) Restore(r io.Reader) error {
 	return json.Unmarshal(text, j)
 }
 
-// jobService is what Options.Service runs.
+// jobService is the application that the simulator runs if Options.Service is set.
 var jobService = &Application{
 	New: func() statemachine.Machine { return &jobs{} },
 	Draw: func(below func(int) int, read bool) []byte {

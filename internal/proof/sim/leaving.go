@@ -18,19 +18,20 @@ import (
 // occurs, and none of the exceptions applies under which a node stops without waiting. So once the
 // leaver is let go, the others must be fit to commit, and must then commit without it.
 
-// mayLeave is the property of the trial.
+// mayLeave is the property that a voter is allowed to stop, or is removed or replaced, only when
+// the other voters can commit without it.
 const mayLeave = "May Leave"
 
 const (
-	noticeTime    = 1500 * ms   // for a leader to notice a handicap, at half clock speed
+	noticeTime    = 1500 * ms   // time for a leader with a slow clock to notice the handicap
 	handicapTime  = 2 * second  // how long the handicap lasts after the request to leave
 	leaveWithin   = 30 * second // limit from the handicap's end until the leaver is let go
 	commitsWithin = 15 * second // limit for the others to commit without the leaver
 )
 
 var (
-	markLeftBeside = newMark("left beside fault") // the others sufficed in spite of the handicap
-	markLeftAfter  = newMark("left after fault")  // the leaver had to wait for the handicap's end
+	markLeftBeside = newMark("left beside fault") // a voter left during another's handicap
+	markLeftAfter  = newMark("left after fault")  // a voter left only after the handicap ended
 )
 
 type handicap uint8
@@ -57,7 +58,7 @@ const (
 	leavingOff      leavingStep = iota
 	leavingPrepared             // the handicap has begun
 	leavingAsked                // the leaver has been asked to leave
-	leavingGone                 // the leaver was let go
+	leavingGone                 // the leaver was allowed to stop, or its removal has begun
 )
 
 type leavingTrial struct {
@@ -71,7 +72,7 @@ type leavingTrial struct {
 	op           api.AdminOp     // removes or replaces the leaver; "": the leaver is stopped
 	reply        *api.AdminReply // the reply to the last request with op
 
-	replayGoal raft.Index // the index up to which weak must apply its log again
+	replayGoal raft.Index // with handicapReplay, the index up to which weak must replay its log
 	signalled  raft.Index // the commit index when the leaver was asked to stop
 	goal       int        // the commit index to reach after the leaver was let go
 }
@@ -218,7 +219,8 @@ func (w *world) awaitLeaving(took int64) {
 	if took > handicapTime {
 		w.endHandicap()
 	}
-	// A dismissal does not wait for a voter that is down, so the operator retries.
+	// A removal or replacement is refused while too few voters respond, so repeat the request once the
+	// handicap has ended.
 	if t.op != "" && t.isCured && t.reply.Code == api.CodeUnsafeChange {
 		t.requestDismissal()
 	}
@@ -227,13 +229,14 @@ func (w *world) awaitLeaving(took int64) {
 	}
 }
 
-// onLetGo checks that a majority without the leaver is fit to commit.
+// onLetGo is called when the leaver is allowed to stop, or its removal or replacement begins. It
+// checks that a majority without the leaver is fit to commit.
 func (w *world) onLetGo() {
 	t := &w.leaving
 	voters := 0
 	var fit []*server
 	for _, h := range w.machinesOf(w.check.latest()) {
-		if h != t.leaver || t.op == "" { // a dismissed voter no longer counts
+		if h != t.leaver || t.op == "" { // a stopped leaver remains a voter; a removed one does not
 			voters++
 		}
 		if h != t.leaver && w.isFitToCommit(h) {
@@ -257,8 +260,8 @@ func (w *world) onLetGo() {
 	w.reachIf(!t.isCured, markLeftBeside)
 	t.step = leavingGone
 	t.began = w.now
-	t.goal = len(w.check.committed) + 3 // more than a membership change or an election commits
-	t.weak.slow = 0                     // a slow disk may lose every election, without being unfit
+	t.goal = len(w.check.committed) + 3 // a membership change or an election commits fewer
+	t.weak.slow = 0                     // with a slow disk, a fit node could lose every election
 }
 
 func (w *world) isFitToCommit(h *server) bool {

@@ -1,8 +1,8 @@
 package sim
 
-// The properties of the limits of a stack. Each reply of a node must equal the model's reply, but
-// that cannot expose a mistake that the model shares with the store. These checks of the model's
-// record of past deliveries can.
+// The properties of the limits of a stack. Comparing a node's replies with the model's cannot
+// expose a mistake that the model shares with the store. So these properties are checked
+// separately, on the model's record of past deliveries.
 const (
 	concurrencyLimit = "Concurrency Limit"
 	rateLimit        = "Rate Limit"

@@ -8,12 +8,13 @@ import "github.com/drystone-store/drystone/internal/core/api"
 
 var (
 	markList         = newMark("list executed")
-	markListReplayed = newMark("list replayed") // the log has it twice
+	markListReplayed = newMark("list replayed") // the log had the same list twice
 	markListRefused  = newMark("list refused")  // malformed, or the cluster version was too low
 )
 
-// sendsLists reports whether clients send lists. They send none to a store with a quota, which may
-// refuse a command: a state machine that executes lists must never refuse one.
+// sendsLists reports whether clients send lists of commands in this run. A state machine that
+// executes such lists must never refuse one of their commands. A store with a quota may refuse a
+// command, so runs with a quota have no lists.
 func (w *world) sendsLists() bool {
 	return w.Options.Seed%4 == 1 && w.story == nil && w.Options.Application == nil &&
 		!w.hasQuota() && !w.plan.stacksOnly
@@ -37,7 +38,7 @@ func (c *clients) drawList(op *operation) {
 	}
 }
 
-// markLists counts the mark for a list's outcome in the log.
+// markLists counts the mark for the outcome of r, if r is a list of commands.
 func (t *truth) markLists(r *api.Request, result *api.Result) {
 	switch {
 	case r.Kind != api.CommandList:

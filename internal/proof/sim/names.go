@@ -21,12 +21,12 @@ const (
 )
 
 var (
-	markNameRegistered = newMark("name registered")  // the name of an existing member
-	markNameReused     = newMark("name reused")      // after its owner was removed
+	markNameRegistered = newMark("name registered")  // an existing member got its name
+	markNameReused     = newMark("name reused")      // a node took a removed member's name
 	markIDAssigned     = newMark("ID assigned")      // a node without an ID got an unused ID
 	markIDInherited    = newMark("ID inherited")     // a node got a replaced member's ID by its name
-	markWaitingAdded   = newMark("waiting added")    // by an operator
-	markWaitingFound   = newMark("waiting replaced") // the members dialed its vacant ID
+	markWaitingAdded   = newMark("waiting added")    // an operator added a waiting node
+	markWaitingFound   = newMark("waiting replaced") // a waiting node was found for a vacant ID
 )
 
 // naming has the flags by which a machine identifies itself, and enters a cluster.
@@ -109,7 +109,7 @@ func (h *server) addNaming(c *membership.Config) {
 // configuredID returns the node ID with which a process opens its directory.
 func (h *server) configuredID() uint64 {
 	if h.naming.withoutID || h.callsBootstrap() && h.naming.name != "" {
-		return h.identity.Node // 0 at the start
+		return h.identity.Node // 0 until the directory has an ID
 	}
 	return uint64(h.id)
 }
@@ -148,7 +148,8 @@ func (o *operators) addWaiting(h *server) {
 }
 
 // replaceNamed now and then asks to replace a named member, and wipes its machine a little later.
-// If the replacement is committed by then, only a dial of the vacant ID can find the new directory.
+// If the replacement is committed by then, the wiped node can rejoin only if the members dial the
+// address of the vacant ID.
 func (o *operators) replaceNamed(r *random) {
 	w := o.world
 	w.disturb(r.spread(8*second), func() {
@@ -231,9 +232,10 @@ func (c *checker) checkAdmission(leader, h *server, before *configuration, e mem
 	former, reserved := owners[n.name]
 	name := n.name
 	if vacant && w.truth.Version < api.NamesSince {
-		name = "" // an operator has given it the ID, and it registers its name after the upgrade
+		name = "" // before api.NamesSince, the node is admitted without its name
 	}
-	// The same log entry may rename a member that owned the name, but not a vacant ID.
+	// A name that is reserved for a vacant ID must go with that ID. A member's name may move to
+	// another ID, because the same log entry may rename that member.
 	if e.Name != name || reserved && former.Incarnation == "" && former.Node != e.Node {
 		leader.fail(uniqueNames, "admits %s as n%d with the name %q; the name's owner was %+v", n.name,
 			e.Node, e.Name, former)

@@ -28,7 +28,7 @@ type narrator struct {
 
 	parts    []Part
 	step     *line       // the step that is running
-	targets  [][]*server // its nodes, looked up before it ran
+	targets  [][]*server // the nodes that step names, looked up before it ran
 	links    []string    // changes to the network, which will share one sentence
 	nodes    map[*server]narratedNode
 	requests []*narratedRequest
@@ -36,7 +36,7 @@ type narrator struct {
 	finished bool
 
 	written         map[int][]narratedEntry // by operation: the entries that were handed to disks
-	explained       []string                // the rules that the story has stated
+	explained       []string                // the rules that the narration has already stated
 	stepDowns       map[*server]string      // why a leader has stepped down, until that is reported
 	preVoteRefusals []preVoteRefusal        // during the step that is running
 }
@@ -66,7 +66,7 @@ func (n *narrator) beforeStep(l *line) {
 	}
 	if len(n.parts) == 0 {
 		if verbOf(l) == "let" && l.Part == "" {
-			return // the first sentence needs the names
+			return // wait until the scenario has named its nodes
 		}
 		n.begin(l.Part)
 	}
@@ -203,7 +203,7 @@ func (n *narrator) reportOutcome(r *narratedRequest) {
 
 func (n *narrator) reportReply(r *narratedRequest, op *operation) {
 	n.add("The client of %s gets %s.", r.text, n.formatReply(r, op))
-	values, _ := n.world.truth.store.Values(op.result.Reply) // formatReply has reported an error
+	values, _ := n.world.truth.store.Values(op.result.Reply) // formatReply has reported any error
 	switch {
 	case op.read && len(values) > 1:
 		n.explain(ruleStack)

@@ -13,10 +13,10 @@ import (
 // narratedEntry is a log entry that holds a request of the scenario.
 type narratedEntry struct {
 	raft.Position
-	ticket int // of the client's attempt
+	ticket int // identifies the client's attempt
 	id     api.RequestID
 	batch  uint64 // the number of the batch that holds the request
-	offset int    // of the request in that batch
+	offset int    // the request's position in its batch
 
 	request   *narratedRequest
 	holders   []*server // the nodes whose disks had the entry at the last report

@@ -113,8 +113,9 @@ func (n *narrator) reportRetry(op int) {
 	}
 }
 
-// reportWait narrates a completed wait or expect step: the changes on the disks, and the step's
-// condition if observe does not track it.
+// reportWait narrates a completed wait or expect step. It reports the changes on the disks, and
+// then the condition that the step has waited for, unless the method observe reports such events
+// anyway.
 func (n *narrator) reportWait(l *line) {
 	n.reportLinks()
 	n.reportDisks()

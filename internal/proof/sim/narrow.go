@@ -9,20 +9,21 @@ import (
 )
 
 // This trial simulates links of low bandwidth. Simulated entries are small, so the trial declares
-// some entries and batches large, and every copy of a large one occupies its connection for several
-// election timeouts. Nothing else fails meanwhile, except that one connection of the leader breaks
-// in some runs. In a second step, the leader's links drop all entries, and carry everything else.
+// some entries and batches large. Sending a large one occupies its connection for several election
+// timeouts. Nothing else fails meanwhile, except that one connection of the leader breaks in some
+// runs. In a second step, the leader's links drop all entries, and carry everything else.
 
-// narrowLink is the property of the trial.
+// narrowLink is the property that slow entries cause no election, no stalled reads and no needless
+// resending, and that a leader whose entries do not arrive at all is replaced.
 const narrowLink = "Narrow Link"
 
 const (
 	largeTime    = 1500 * ms // how long a large entry or batch occupies its connection
-	largeEntries = 2         // how many entries are large; so is each node's first batch
+	largeEntries = 2         // how many of the leader's next entries count as large
 
 	maxRoundGap = second // longest gap between answers to a follower's ReadIndex rounds
-	// narrowTime is the minimum duration of the first step. It is also how long the second step waits
-	// for an entry to drop.
+	// narrowTime is the minimum duration of the step narrowSlow. It is also how long the step
+	// narrowDropping waits for the leader to send an entry.
 	narrowTime = 4 * second
 	// replaceWithin is the time in which a leader whose entries are dropped must be replaced. It
 	// allows for a clock at half speed.
@@ -30,10 +31,10 @@ const (
 )
 
 var (
-	markLargeEntry     = newMark("large entry")     // it takes longer than an election timeout
-	markLargeBatch     = newMark("large batch")     // likewise, on its way to the leader
+	markLargeEntry     = newMark("large entry")     // sending it outlasted an election timeout
+	markLargeBatch     = newMark("large batch")     // a follower forwarded a slow batch
 	markLargeProbe     = newMark("large probe")     // a connection broke during a large entry
-	markEntriesDropped = newMark("entries dropped") // and their leader was replaced
+	markEntriesDropped = newMark("entries dropped") // a leader was replaced for lost entries
 )
 
 type narrowStep uint8
@@ -60,7 +61,7 @@ type narrowPeer struct {
 	answeredAt int64 // when it last got the answer to a ReadIndex round
 
 	copies    [largeEntries]int // how often each large entry was sent to it
-	isProbed  bool              // its connection has broken
+	isProbed  bool              // the trial has broken the leader's connection to it
 	batch     uint64            // the number of its large batch; 0: it has sent none
 	mayResend bool              // one of its batches was refused, or lost before the trial
 
@@ -119,7 +120,7 @@ func (w *world) beginNarrow() {
 		p.answeredAt = w.now
 		p.watch.ElectionMs = l.memberClock().Election
 	}
-	// With the lowest limit, every entry is too large for a probe.
+	// Always break a connection if MaxAppendBytes is 1, because no probe can then carry an entry.
 	if w.Options.Seed%4 == 1 || w.plan.raft.MaxAppendBytes == 1 {
 		w.always(largeTime/2, w.breakInLargeEntry)
 	}
@@ -163,8 +164,8 @@ func (w *world) checkNarrow() {
 	}
 }
 
-// droppingOver reports whether the second step has ended: another leader has committed an entry, or
-// there was no entry to drop. It fails the run if the leader is not replaced in time.
+// droppingOver reports whether the step narrowDropping has ended: another leader has committed an
+// entry, or there was no entry to drop. It fails the run if the leader is not replaced in time.
 func (w *world) droppingOver() bool {
 	t, l := &w.narrow, w.leader()
 	switch {
@@ -181,8 +182,8 @@ func (w *world) droppingOver() bool {
 	return false
 }
 
-// sayNarrow sends a message during the trial, in place of say. It delays large messages in the
-// first step, and drops the messages on the leader's entry connections in the second.
+// sayNarrow sends a message during the trial, in place of the method say. In the step narrowSlow it
+// delays large messages. In narrowDropping it drops the messages on the leader's entry connections.
 func (w *world) sayNarrow(p packet, m wire.Message) {
 	t, from, to := &w.narrow, p.conn.from, p.conn.to
 	on, arrives := p.lane(), p.arrives
@@ -231,8 +232,9 @@ func (w *world) arrivesFromLeader(p packet, m wire.Message, tally uint64) {
 	p.arrives()
 }
 
-// countLarge reports whether a message carries a large entry or batch. It fails the run if that
-// entry or batch is sent again without reason.
+// countLarge reports whether a message counts as large: it carries a large entry, or the first
+// batch that a follower forwards in the trial. It fails the run if that entry or batch is sent
+// again without reason.
 func (w *world) countLarge(from, to *server, m wire.Message) bool {
 	if m.Raft != nil {
 		a, _ := m.Raft.Body.(raft.AppendEntries)
@@ -257,7 +259,7 @@ func (w *world) countLargeEntries(to *server, entries []raft.Entry) (isLarge boo
 		isLarge = true
 		allowed := 1
 		if peer.isProbed && len(e.Data) <= 2*w.plan.raft.MaxAppendBytes {
-			allowed = 2 // the first probe may carry it
+			allowed = 2 // the first probe after the break may carry the entry too
 		}
 		copies := &peer.copies[e.Index-t.first]
 		*copies++
@@ -278,7 +280,7 @@ func (w *world) countLargeBatch(from *server, m api.Forward) (isLarge bool) {
 		peer.batch = number
 		return true
 	case number < peer.batch:
-		peer.mayResend = true // the log skips the batches behind a lost one
+		peer.mayResend = true // an earlier batch was lost, so later ones must be resent
 	case number == peer.batch && !peer.mayResend:
 		from.fail(narrowLink, "forwards batch %d again, although it is only slow", number)
 	}

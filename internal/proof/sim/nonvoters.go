@@ -17,9 +17,9 @@ import (
 const nonVoters = "Non-Voters"
 
 var (
-	markNonVoter         = newMark("non-voter")          // one was admitted
+	markNonVoter         = newMark("non-voter")          // a non-voter was admitted
 	markNonVoterPromoted = newMark("non-voter promoted") // by an operator
-	markNonVoterReplaced = newMark("non-voter replaced") // or repaired
+	markNonVoterReplaced = newMark("non-voter replaced") // by an operator, or by a repair
 )
 
 // role is the checker's record of a node ID's role, across all data directories with that ID.
@@ -50,8 +50,8 @@ func (h *server) drawNonVoter(opened storage.Startup) bool {
 	return h.record.nonVoter
 }
 
-// checkRoles updates the expected roles for the newly committed configuration now, and checks that
-// its roster agrees with them.
+// checkRoles is called when the configuration now is committed after was. It updates the role that
+// each member should have, voter or non-voter, and checks that the roster agrees.
 func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 	w := c.world
 	for _, id := range now.All() {
@@ -106,9 +106,10 @@ func (w *world) challengeRole(id raft.NodeID) {
 	})
 }
 
-// checkNonVoterVersion checks that a configuration which a leader appends has no non-voter or
-// confirmation too early. A leader that adds a non-voter has applied the entry that raised the
-// cluster version, so the model has applied that entry too.
+// checkNonVoterVersion checks a configuration that a leader appends. Its roster may have
+// non-voters, and may mark them as confirmed, only from the cluster versions that allow that. The
+// model's version is recent enough for this check, because a leader adds a non-voter only after it
+// has applied the entry that raised the version.
 func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
 	for _, e := range f.Roster {
 		if e.NonVoter && c.world.truth.Version < api.NonVotersSince {
@@ -123,7 +124,8 @@ func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
 	}
 }
 
-// blamedNonVoter returns why the status of a degraded node is wrong, if it blames a non-voter.
+// blamedNonVoter checks the status of a degraded node. If the status gives an unresponsive
+// non-voter as its reason, blamedNonVoter returns a description of that mistake, and otherwise "".
 func blamedNonVoter(s *api.Status) string {
 	for _, m := range s.Members {
 		if !m.Voter && strings.Contains(s.Reason, fmt.Sprintf("node %d is not responding", m.ID)) {
@@ -133,7 +135,8 @@ func blamedNonVoter(s *api.Status) string {
 	return ""
 }
 
-// hasItsRole reports whether a member is a voter, or a non-voter that is not under repair.
+// hasItsRole reports whether a member has reached its final role. It must be a voter, or else a
+// non-voter that is confirmed (if the cluster version records that) and not under repair.
 func (w *world) hasItsRole(f *configuration, h *server) bool {
 	if w.check.roles[h.id].nonVoter {
 		held, _ := f.Roster.Holder(uint64(h.id))

@@ -26,7 +26,8 @@ func (w *world) compareMs() uint64 {
 	return 0
 }
 
-// progress returns the number of requests that were acknowledged or refused for the quota. Such a
-// refusal counts, because it takes a committed entry and the model checks it. Also, the values of
-// "decide" requests alone can fill the quota permanently.
+// progress returns the number of requests that were acknowledged, or refused because the quota was
+// full. Such a refusal counts as progress, because it takes a committed entry and the model checks
+// it. Otherwise a run could stall, since the values of "decide" requests can fill the quota
+// permanently.
 func (c *clients) progress() int { return c.acked + c.overQuota }

@@ -63,9 +63,10 @@ func (t *truth) readyAt(command []byte, index uint64) (ready, known bool) {
 	return !t.application.Traits().MustWait(command), true
 }
 
-// mustWake reports whether a node that has applied the entry at index must not leave a command
-// asleep. A node with a full disk has the leader check its reads. If the leader has found the
-// command not ready at a later entry, the node's own state is outdated, and need not wake it.
+// mustWake reports whether a node that has applied the entry at index must wake a request with this
+// command. It must if the command was ready at that entry, with one exception. A node with a full
+// disk has the leader check its reads, and the leader may have found the command not ready at a
+// later entry.
 func (t *truth) mustWake(command []byte, index uint64) bool {
 	ready, _ := t.readyAt(command, index)
 	r := t.historyOf(command)

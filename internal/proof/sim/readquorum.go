@@ -9,8 +9,8 @@ import (
 )
 
 // readQuorum is the property that a leader grants a read exactly when a quorum of the voters has
-// confirmed its leadership (thesis §6.4). A wrong quorum rarely shows as a stale read, which also
-// needs a second leader at that moment.
+// confirmed its leadership (thesis §6.4). It is checked directly, because a wrong quorum causes a
+// stale read only in the rare case that there is a second leader at that moment.
 //
 // Reads that a round of heartbeats confirms are checked only on the native engine, because etcd's
 // heartbeats do not carry the ID of a read. Reads that the leader answers without a round are
@@ -96,9 +96,10 @@ func (h *server) checkGrants(grants []raft.ReadGrant) {
 	}
 }
 
-// recordLedMembers records the configuration with which a leader has left joint consensus in this
-// loop turn. A later message of the same turn may depose the leader and roll that configuration
-// back. checkReadAnswer would then see it neither before nor after the turn.
+// recordLedMembers records the new configuration if a leader has just left joint consensus.
+// checkReadAnswer otherwise sees only the configurations before and after the loop turn. It would
+// miss this one if a later message of the same turn deposes the leader, and rolls the configuration
+// back.
 func (h *server) recordLedMembers(m *raft.Message) {
 	if _, isReply := m.Body.(raft.AppendReply); !isReply || !h.seen.status.Members.Joint() {
 		return
@@ -117,7 +118,7 @@ func (h *server) checkReadAnswer(m replica.Outgoing) {
 	}
 	h.world.reach(markAskConfirmed)
 	if h.world.story != nil {
-		return // a scenario goes on, to show the stale read
+		return // let a scenario continue until it shows the stale read
 	}
 	read := pendingRead{confirmed: []raft.NodeID{h.id, m.To}}
 	if h.ledMembers != nil && read.hasQuorum(*h.ledMembers) {

@@ -17,8 +17,8 @@ import (
 const safeRepair = "Safe Repair"
 
 // selfRepairs reports whether this start has --self-repair. Three seeds in four use it; in the
-// others an operator deals with damage. A rolled-back copy of a directory never has it: the copy
-// stands in for the true directory only briefly, and must not cause that directory's replacement.
+// others an operator deals with damage. A node that starts on an old copy of its directory never
+// has the flag. The true directory returns soon, so the copy must not get it replaced.
 func (h *server) selfRepairs() bool {
 	return h.world.plan.selfRepair && !h.record.rolledBack
 }
@@ -95,7 +95,8 @@ func (h *server) adopt(opened storage.Startup) {
 		h.record, h.disks.copy = &record{node: h.id, repaired: true}, nil
 	}
 	h.identity = id
-	// An unchecked directory may be an older copy, which the check has yet to refuse.
+	// Skip a directory that has yet to pass storage.Precheck. It may be an older copy, which the node
+	// will refuse.
 	if !opened.Unchecked {
 		h.world.check.identity(h)
 	}
@@ -117,7 +118,7 @@ func (h *server) noteQuarantine() {
 	}
 	if r.rot != nil && !r.rot.foreseen && w.random.below(4) == 0 {
 		r.rot.refused, r.rot.foreseen = true, true
-		w.disturb(w.random.spread(second), func() { // an operator may be faster
+		w.disturb(w.random.spread(second), func() { // an operator may step in before the repair
 			if h.quarantined && h.record == r && !r.discarded {
 				h.crash(lifeKilled)
 				w.seeTo(h)
@@ -180,14 +181,15 @@ func (h *server) keepsDamage() bool {
 	})
 }
 
-// unasked reports whether no operator has asked to replace a directory since it was admitted.
+// unasked reports whether the member held was admitted after any operator's request to replace its
+// node ID.
 func (c *checker) unasked(held members.Entry) bool {
 	asked, ever := c.replaces[held.Node]
 	return !ever || asked < c.admitted[held.Incarnation]
 }
 
-// sparesConnected checks a configuration that a leader appends: a repair must not remove a member
-// that is connected to it.
+// sparesConnected checks a configuration that the leader h appends: a repair must not remove a
+// member that is connected to h.
 func (c *checker) sparesConnected(h *server, f *configuration) {
 	before := c.inForce(&h.record.handed)
 	for _, id := range before.All() {

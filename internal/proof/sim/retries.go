@@ -14,11 +14,11 @@ import (
 func (c *clients) mayRetryByID(op *operation) bool {
 	return !op.identified() && op.kind.IsForMachine() && op.session == nil && !op.freed &&
 		!c.all[op.client].scripted && c.world.truth.Version >= api.RetryByIDSince &&
-		c.world.retentionMs() >= retentionMin // a paused node may hold a retry for seconds
+		c.world.retentionMs() >= retentionMin // a pause may delay a retry for seconds
 }
 
-// cancelSoon cancels some writes without a key while they are in flight. Their clients wait for the
-// answer, as a caller in the node's process does.
+// cancelSoon may cancel a write without an idempotency key while it is in flight. Its client still
+// waits for the node's answer, as a caller in the node's own process does.
 func (c *clients) cancelSoon(op *operation, ticket replica.Ticket) {
 	w := c.world
 	draw := mix(mix(1, w.Options.Seed), uint64(ticket))
@@ -32,7 +32,8 @@ func (c *clients) cancelSoon(op *operation, ticket replica.Ticket) {
 	}
 }
 
-// retryByID gives an operation the ID of its attempt as its key, after an unknown outcome.
+// retryByID prepares the retry of an operation whose attempt a had an unknown outcome. The
+// attempt's request ID becomes the operation's idempotency key.
 func (c *clients) retryByID(op *operation, a *attempt) {
 	if !c.mayRetryByID(op) || a.named.Node == 0 {
 		return
@@ -41,9 +42,10 @@ func (c *clients) retryByID(op *operation, a *attempt) {
 	op.waits = a.waits // only a blocking attempt wakes the blocked retries
 }
 
-// mayFreeOriginal reports whether a client may free the stored reply of id, which was drawn for the
-// attempt a. If id is node-assigned and the operation has no key or session, mayFreeOriginal marks
-// the operation so that it is never retried by its ID.
+// mayFreeOriginal reports whether a client may free the stored reply of id, which names the attempt
+// a. It may not if id is node-assigned and already serves as the idempotency key of retries. If id
+// is node-assigned and could serve as such a key later, mayFreeOriginal marks the operation so that
+// it never does.
 func (c *clients) mayFreeOriginal(a *attempt, id api.RequestID) bool {
 	op := &c.ops[a.op]
 	if id.Node == 0 || op.identified() {
@@ -53,7 +55,9 @@ func (c *clients) mayFreeOriginal(a *attempt, id api.RequestID) bool {
 	return true
 }
 
-// fencedByID notes that a fence of a node-assigned ID, applied at an index, also stops its retries.
+// fencedByID is called when a fence of id was applied at index, with the result s. If the fence has
+// stopped a request with a node-assigned ID, fencedByID records that no retry with that ID as its
+// idempotency key may be applied either.
 func (c *clients) fencedByID(id api.RequestID, s api.FateState, index uint64) {
 	ticket := c.tickets[withoutOwner(id)]
 	if id.Node > 0 && ticket > 0 && c.attempts[ticket-1].identity.Scope == id.Scope &&

@@ -11,16 +11,17 @@ import (
 const skippedTicks = "Skipped Ticks"
 
 var (
-	markSkippedTicks = newMark("ticks skipped")     // a node woke up, and passed them to its host
-	markPausedAsleep = newMark("paused while idle") // it counted ticks of the pause as skipped
+	markSkippedTicks = newMark("ticks skipped")     // a node passed skipped ticks to its host
+	markPausedAsleep = newMark("paused while idle") // ticks within a pause counted as skipped
 )
 
 // tickMs is the period of a node's ticks.
 const tickMs = 10
 
-// drawSkipsTicks reports whether the idle nodes of a seed skip ticks as real nodes do. In the other
-// half of the seeds they run these ticks, to check idleTicks. The choice is a hash, so it is
-// independent of the options that the seed selects by a modulus.
+// drawSkipsTicks reports whether the idle nodes of a seed skip ticks as real nodes do. That is so
+// in half of the seeds. In the others they run these ticks, to check the property idleTicks. The
+// choice is a hash of the seed, so it is independent of the options that the seed selects by a
+// modulus.
 func drawSkipsTicks(seed uint64) bool {
 	chance := random{^seed}
 	return chance.below(2) == 0

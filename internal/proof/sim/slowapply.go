@@ -8,8 +8,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// applyTimeout is the property of the trial: a node whose applier hangs neither keeps nor takes the
-// leadership, the others serve without it, and equally slow nodes keep their leader.
+// applyTimeout is the property that a node whose applier hangs neither keeps nor takes the
+// leadership, that the others serve without it, and that equally slow nodes keep their leader.
 const applyTimeout = "Apply Timeout"
 
 // applyTimeoutMs is the apply timeout of all simulated nodes. It is half of the default, so that
@@ -48,7 +48,7 @@ func (h *server) entryDelay() int64 {
 func (h *server) takeWork() (work []host.Effects) {
 	x := &h.applier
 	switch {
-	case h.entryDelay() == 0 || len(x.queue) == 0: // it is empty after the node's removal
+	case h.entryDelay() == 0 || len(x.queue) == 0: // the node's removal empties the queue
 		work, x.queue = x.queue, nil
 	case len(x.queue[0].Apply) > 1:
 		first := &x.queue[0]
@@ -82,7 +82,7 @@ type applyStep uint8
 const (
 	applyWaits       applyStep = iota // the trial waits until the cluster is fit for it
 	applyHungLeader                   // the leader's applier hangs: another node must lead
-	applyHungHeir                     // the hung node is offered the lead; the leader restarts
+	applyHungHeir                     // the leader tries a transfer to the hung node, then restarts
 	applyCatchesUp                    // the hung node is cured, and catches up
 	applyEquallySlow                  // all appliers hang: the leader must stay
 )
@@ -112,7 +112,7 @@ func (w *world) applyTrialOver() bool {
 			l.transfer(t.hung.id)
 			w.after(second, l, func() { l.crash(lifeKilled) })
 			next()
-		case t.hung.applier.step == 0 && took > bound: // without work, the hang cannot show
+		case t.hung.applier.step == 0 && took > bound: // an idle applier cannot be seen to hang
 			t.hung.delays = applierDelays{}
 			return true
 		case (t.hung.ticks-t.hung.applier.since)*10*ms > bound && t.hung.applier.step != 0:
@@ -139,7 +139,7 @@ func (w *world) applyTrialOver() bool {
 		w.trace.line(nil, "recovery test: all appliers hang")
 		for _, h := range w.machinesOf(w.check.latest()) {
 			h.delays.hungUntil = 1 << 62
-			h.applier.queue = append(h.applier.queue, host.Effects{}) // all at once, even if idle
+			h.applier.queue = append(h.applier.queue, host.Effects{}) // even an idle one must hang
 			h.startApply()
 		}
 		next()
@@ -172,9 +172,9 @@ func (w *world) fitForApplyTrial() bool {
 	})
 }
 
-// lags reports whether a node may be behind in applying the log, judged by what the simulator has
-// seen. A node counts itself as behind after a fifth of the apply timeout. Its clock may run twice
-// as fast, so the limit here is a tenth.
+// lags reports whether a node may consider itself behind in applying the log. A node does so when
+// it lags by a fifth of the apply timeout, on its own clock. That clock may run twice as fast as
+// simulated time, so the limit here is a tenth.
 func (h *server) lags() bool {
 	const limitMs = applyTimeoutMs / 10
 	w, x, applied := h.world, &h.applier, h.seen.reported

@@ -2,23 +2,25 @@ package sim
 
 import "github.com/drystone-store/drystone/raft"
 
-// On a slow link, one snapshot transfer lasts while the leader takes several more snapshots, and
-// its connection breaks. Simulated states are small, so a transfer takes a fixed number of pieces,
-// whatever the size of its file.
+// On a slow link, a snapshot transfer takes so long that the leader takes several more snapshots
+// meanwhile, and that the connection may break. Simulated states are small, so each transfer is
+// given a fixed number of pieces, whatever the size of its file.
 const (
 	slowPieces      = 16       // pieces of a snapshot file
 	slowPieceTime   = 250 * ms // the time that each piece takes
 	slowBreakChance = 150_000  // the chance that the connection breaks in a piece, in millionths
-	trialPieces     = 12       // pieces per connection in the trial, so the transfer must resume
+	trialPieces     = 12       // in the trial, the connection breaks after this many pieces
 	slowRate        = 64 << 10 // bytes of messages a second, during the trial
 )
 
-// catchUp is the property of the trial: a follower behind a slow link catches up under load.
+// catchUp is the property that a follower behind a slow link catches up under load.
 const catchUp = "Catch Up"
 
 // Bounds of the trial, in µs.
 const (
-	outdateWithin = 15 * second // for the leader to compact past the follower; else the trial ends
+	// outdateWithin is how long the trial waits for the leader to compact its log past the follower's
+	// last entry. After that it ends without a failure.
+	outdateWithin = 15 * second
 	catchUpWithin = 90 * second
 )
 
@@ -28,7 +30,7 @@ type linkTrial struct {
 	leader, follower *server
 	term             raft.Term
 	slow             bool       // the follower is connected again
-	snapshot         raft.Index // the leader's newest snapshot at that time
+	snapshot         raft.Index // the leader's newest snapshot when the follower reconnected
 }
 
 // slowLink reports whether the link between two machines is the slow one of the trial.

@@ -6,14 +6,14 @@ import (
 )
 
 // trueTime is the property that wrong wall clocks on a minority of the nodes do not move the log's
-// wall clock. The model checks deliveries and expiry against the log's wall clock, so it follows
-// that none happens before its true time.
+// wall clock. The model separately checks deliveries and expiry against the log's wall clock.
+// Together, the two checks show that nothing is delivered or expires early.
 const trueTime = "True Time"
 
 const (
 	epochMs     = 1_800_000_000_000 // the true time at which a run begins, in 2027
 	hourMs      = 3_600_000
-	wallSlackMs = 1100 // by which the log's wall clock may be off
+	wallSlackMs = 1100 // how far the log's wall clock may be from the true time
 )
 
 // errorRange is how far a wall clock has been behind and ahead of the true time, in ms.
@@ -29,7 +29,7 @@ type wallClock struct {
 type wallClocks struct {
 	faulty  *server    // the only machine whose clock jumps, unless plan.allWallClocks is set
 	excused errorRange // the errors that a leader may rightly write into the log
-	startMs int64      // the run's start after epochMs, if it continues another run
+	startMs int64      // ms from epochMs to the run's start, if it continues another run
 }
 
 func (w *world) trueMs() int64 { return epochMs + w.walls.startMs + w.now/ms }
@@ -70,7 +70,7 @@ func (w *world) excuseWallClocks(leader *server, version uint64, m raft.Members)
 			return holds(leader.wall.worst)
 		}
 		return m.Quorum(func(id raft.NodeID) bool {
-			var worst errorRange // of all machines that have had this ID
+			var worst errorRange // the worst errors of all machines that have had this ID
 			for _, h := range w.hosts {
 				if e := h.wall.worst; h.id == id {
 					worst = errorRange{max(worst.behind, e.behind), max(worst.ahead, e.ahead)}

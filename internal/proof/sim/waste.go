@@ -14,16 +14,16 @@ const boundedWaste = "Bounded Waste"
 
 const (
 	repeatedWindows     = 2
-	repeatedProbes      = 8 // the empty messages that go with those windows
+	repeatedProbes      = 8 // further repeats allowed, for AppendEntries without entries
 	repeatsPerHeartbeat = 2
 )
 
-var markEntriesDelayed = newMark("entries delayed") // by a follower whose applier hangs
+var markEntriesDelayed = newMark("entries delayed") // a follower with a hung applier dropped them
 
 // waste counts the repeats that a leader has sent to one follower since its last progress.
 type waste struct {
 	term         raft.Term
-	directory    *record    // a replacement begins with an empty log
+	directory    *record    // the follower's; a new directory begins with an empty log
 	acknowledged raft.Index // the highest index that the follower has acknowledged
 	refused      raft.Index // the lowest index that it has refused; 0: none
 
@@ -42,9 +42,9 @@ func (x *waste) restart() {
 	x.bytes = min(0, x.bytes)
 }
 
-// creditHeartbeat adds the allowance for a heartbeat reply. Unused allowance from an earlier time
-// expires. Allowances within one loop turn add up, because the leader gets all replies of a turn
-// before it sends anything.
+// creditHeartbeat lets the leader repeat a few more messages and bytes, because it has got a
+// heartbeat reply. Unused allowance from an earlier time expires. Allowances within one loop turn
+// add up, because the leader gets all replies of a turn before it sends anything.
 func (x *waste) creditHeartbeat(now int64) {
 	if now > x.creditedAt {
 		x.messages = max(0, x.messages)
@@ -55,7 +55,8 @@ func (x *waste) creditHeartbeat(now int64) {
 	x.bytes -= x.messageBytes
 }
 
-// wasteFor returns the count for a follower in this node's newest term.
+// wasteFor returns the count of the repeated messages that h has sent to the follower id. A newer
+// term begins a new count.
 func (h *server) wasteFor(id raft.NodeID, term raft.Term) *waste {
 	if h.wastes == nil {
 		h.wastes = map[raft.NodeID]*waste{}
@@ -66,7 +67,7 @@ func (h *server) wasteFor(id raft.NodeID, term raft.Term) *waste {
 	return h.wastes[id]
 }
 
-// excuseWaste restarts the count for a follower after a fault of the network.
+// excuseWaste restarts the count of repeated messages to a follower, after a fault of the network.
 func (h *server) excuseWaste(id raft.NodeID) {
 	if x := h.wastes[id]; x != nil {
 		x.restart()
@@ -83,9 +84,10 @@ func (e watched) Unreachable(id raft.NodeID) {
 	e.Engine.Unreachable(id)
 }
 
-// creditReply inspects a message that the engine is about to get. A heartbeat reply adds an
-// allowance, and a reply that shows progress restarts the count. A refusal is progress if it moves
-// the search for the last matching entry further back.
+// creditReply updates the count of repeated messages for a follower's reply that the engine is
+// about to get. A heartbeat reply allows a few more repeats, and a reply that shows progress
+// restarts the count. A refusal is progress if it moves the search for the last matching entry
+// further back.
 func (h *server) creditReply(m *raft.Message) {
 	if !isReplyToLeader(m) {
 		return
@@ -141,9 +143,9 @@ func (c *conn) checkWaste(m *raft.Message) {
 	}
 }
 
-// mayBeReordered reports whether a leader may be getting replies to reordered messages. That lasts
-// a second into the liveness phase, because messages that were still in flight are refused only
-// then.
+// mayBeReordered reports whether a leader may be getting replies to reordered messages. In a run
+// that reorders, this includes the first second of the liveness phase, in which followers still
+// refuse messages that were in flight when it began.
 func (w *world) mayBeReordered() bool {
 	return w.plan.reorder && (!w.healing || w.now-w.healed < second)
 }
@@ -167,8 +169,9 @@ func (x *waste) count(a *raft.AppendEntries) {
 	}
 }
 
-// delaysEntries reports whether a node drops entries because its applier hangs. A real node does so
-// once its log has outgrown its memory, which simulated entries are too small for.
+// delaysEntries reports whether a node drops incoming entries because its applier hangs. A real
+// node does so once its log has outgrown its memory. Simulated entries are too small for that, so
+// the simulator imitates it.
 func (h *server) delaysEntries() bool {
 	w := h.world
 	return w.plan.delaysEntries && !w.healing && h.delays.hungUntil > w.now
