@@ -33,8 +33,8 @@ type Store interface {
 	Answer(index uint64, query []byte) []byte
 	// MustWait reports whether a command would block after an entry.
 	MustWait(index uint64, command []byte) bool
-	// Available returns what blocked requests could take after an entry. The requests of wait class
-	// 0 wait for the stack named queue.
+	// Available returns what blocked requests could take, after the entry at index, from the stack
+	// named queue and from the sorted set for which clients wait.
 	Available(index uint64, queue string) Supply
 	// Undelivered is like Available, for the requests that wait for a consumer group (api.Wait.Group).
 	Undelivered(index uint64, group string) uint64
@@ -62,15 +62,17 @@ type Store interface {
 type Supply struct {
 	Items      uint64 // the items in the stack
 	Parked     uint64 // the stack's jobs that wait for their group turn
-	Reservable uint64 // the items for which a reserve must be awake; at most 1 under a rate
+	Reservable uint64 // the items that could be reserved now; at most 1 under a rate limit
 	Paused     bool
 	Limited    bool
-	Members    uint64 // the size of the sorted set for which the other wait classes wait
+	Members    uint64 // the size of the sorted set for which clients wait
 }
 
 // Config describes a run to its Store.
 type Config struct {
-	Names      []string // the stacks; if clients block, one more name follows, on which they wait
+	// Names are the names of the stacks. If clients block, a last name is added for the stack on which
+	// they wait.
+	Names      []string
 	Stacks     int
 	StacksOnly bool // use only the operations of the first cluster version
 	Quota      bool // the cluster has a small max_data_bytes
@@ -85,10 +87,12 @@ type Config struct {
 
 // Request is a drawn command or query.
 type Request struct {
-	Encoded    []byte
-	Waits      bool   // it blocks until there is an item
-	Redis      bool   // it is an operation of the Redis protocol
-	TrialReply uint64 // for a script, the api.Request.MaxReply that makes an attempt a trial
+	Encoded []byte
+	Waits   bool // it blocks until there is an item
+	Redis   bool // it is an operation of the Redis protocol
+	// TrialReply is set for a Lua script. Passed as api.Request.MaxReply, it requests a first attempt
+	// with low limits.
+	TrialReply uint64
 }
 
 // Mark is a state of the store that many seeds together must reach.
@@ -96,93 +100,105 @@ type Mark string
 
 // The marks. A comment gives the details that the mark's name leaves out.
 const (
-	LeaseLost    Mark = "lease lost"    // an ack came after the lease had ended
+	LeaseLost    Mark = "lease lost"    // a request named a lease that had ended
 	Returned     Mark = "item returned" // a returned item was delivered again
 	Delayed      Mark = "push delayed"
-	BackedOff    Mark = "retry delayed" // by a backoff or a nack
+	BackedOff    Mark = "retry delayed" // a nacked job had to wait for its retry
 	Cancelled    Mark = "delay cancelled"
-	ReservedMany Mark = "many reserved"  // by one request
+	ReservedMany Mark = "many reserved"  // one request reserved several items
 	NoScript     Mark = "unknown script" // EVALSHA got NOSCRIPT
 	ScriptFailed Mark = "script failed"  // a script failed, and its writes stayed
 	ScriptUndone Mark = "script undone"  // a script hit a limit, and was rolled back
 	LongScript   Mark = "long script"    // a first attempt with low limits was refused
 
-	GivenUp       Mark = "job given up"      // by a nack with dead
-	JobRequeued   Mark = "job requeued"      // by its ID
-	JobCancelled  Mark = "job cancelled"     // likewise
-	JobKept       Mark = "job ID kept"       // in a later lease
+	GivenUp       Mark = "job given up"      // a nack declared a job dead
+	JobRequeued   Mark = "job requeued"      // a requeue named one job by its ID
+	JobCancelled  Mark = "job cancelled"     // a cancel named one job by its ID
+	JobKept       Mark = "job ID kept"       // a job kept its ID in a later lease
 	PausedReserve Mark = "reserve paused"    // a reserve on a paused stack got no item
-	DeadListed    Mark = "dead job listed"   // with its error
+	DeadListed    Mark = "dead job listed"   // the listing had the job's error
 	AgeListed     Mark = "queue age listed"  // the listed age was over a second
-	AgesBegun     Mark = "ages from upgrade" // items waited when version 5 ended
+	AgesBegun     Mark = "ages from upgrade" // a stack had items at the upgrade from version 5
 
 	Duplicate       Mark = "duplicate push"
-	DuplicateOfDone Mark = "duplicate of done" // only the kept name was left
-	PushedDuringRun Mark = "pushed during run" // a reserved job did not hold its name
+	DuplicateOfDone Mark = "duplicate of done" // a push matched a done job's kept name
+	PushedDuringRun Mark = "pushed during run" // a push reused a reserved job's name
 	NameKept        Mark = "name kept"
 	NameExpired     Mark = "kept name expired"
 	NameCancelled   Mark = "cancelled by name"
-	RetryCancelled  Mark = "retry cancelled" // by the ID of the job's first delay or lease
-	FoundReserved   Mark = "found reserved"  // by its unique name, like the next five
-	FoundWaiting    Mark = "found waiting"
-	FoundDelayed    Mark = "found delayed"
-	FoundDone       Mark = "found done"
-	FoundDead       Mark = "found dead"
-	FoundRemoved    Mark = "found removed"
-	FoundNone       Mark = "found no job"
-	WorkerListed    Mark = "worker listed"
-	CountsListed    Mark = "job counts listed" // both done and failed jobs
-	CountsBegun     Mark = "job counts begun"  // jobs were reserved or delayed when version 9 ended
+	RetryCancelled  Mark = "retry cancelled" // a cancel found a retry by its job's ID
+	// The Found marks are reached when a job is looked up by its unique name, one for each answer.
+	FoundReserved Mark = "found reserved"
+	FoundWaiting  Mark = "found waiting"
+	FoundDelayed  Mark = "found delayed"
+	FoundDone     Mark = "found done"
+	FoundDead     Mark = "found dead"
+	FoundRemoved  Mark = "found removed"
+	FoundNone     Mark = "found no job"
+	WorkerListed  Mark = "worker listed"
+	CountsListed  Mark = "job counts listed" // a queue listed done and failed jobs
+	// CountsBegun is reached if jobs are reserved or delayed at the upgrade from version 9.
+	CountsBegun Mark = "job counts begun"
 
-	NameFreed    Mark = "kept name freed" // although no job of that name was delayed
+	NameFreed    Mark = "kept name freed" // a cancel freed a name, and found no delayed job
 	KeptListed   Mark = "kept names listed"
-	KeptUpgraded Mark = "kept names upgraded" // names were kept when version 10 ended
+	KeptUpgraded Mark = "kept names upgraded" // names were kept at the upgrade from version 10
 
 	UniquesMixed    Mark = "uniques mixed"    // a push added some of its values, and left others out
 	UniquesRepeated Mark = "uniques repeated" // one push had a unique name twice
 	UniquesDelayed  Mark = "uniques delayed"
-	UniquesUpgraded Mark = "uniques upgraded" // such a push came after an upgrade from version 12
+	// UniquesUpgraded is reached by a push with several unique names, in a cluster that was upgraded
+	// from version 12.
+	UniquesUpgraded Mark = "uniques upgraded"
 
 	LimitSet         Mark = "limit set"
 	LimitUpgraded    Mark = "limit upgraded" // a rate was changed after an upgrade from version 12
 	LimitRemoved     Mark = "limit removed"
 	LimitInTxn       Mark = "limit in txn"
 	LimitRenamed     Mark = "limit renamed"
-	LimitPaused      Mark = "limit paused"       // a reserve met a pause and a limit
-	LimitBelowLeases Mark = "limit below leases" // it was set while more leases were open
+	LimitPaused      Mark = "limit paused"       // a reserve found a limited stack paused
+	LimitBelowLeases Mark = "limit below leases" // a limit was set below the open leases
 	RateChanged      Mark = "rate changed"
-	RateInherited    Mark = "rate inherited" // it was changed while its bucket was empty
-	RateKept         Mark = "rate kept"      // it was set again while its bucket was empty
-	RateExhausted    Mark = "rate exhausted" // a period had all the deliveries of a rate with a burst
-	HeldByLeases     Mark = "held by leases" // a reserve got none of the items
-	HeldByRate       Mark = "held by rate"   // likewise
+	RateInherited    Mark = "rate inherited" // a rate was changed while its bucket was empty
+	RateKept         Mark = "rate kept"      // a rate was set again while its bucket was empty
+	RateExhausted    Mark = "rate exhausted" // a rate of 10 or more was used up in one period
+	HeldByLeases     Mark = "held by leases" // a concurrency limit held back a reserve
+	HeldByRate       Mark = "held by rate"   // a rate limit held back a reserve
 
-	PushedInGroup      Mark = "pushed in group"
-	UniqueInGroup      Mark = "unique in group"
-	DelayedInGroup     Mark = "delayed in group"
-	JobGroupsUpgraded  Mark = "groups upgraded" // a push had a group after an upgrade from version 14
-	StartedUnbounded   Mark = "started at 0"    // a job with that concurrency was reserved
-	StartedInOrder     Mark = "started at 1"
-	StartedBounded     Mark = "started at 2+"
-	StartedBesideRetry Mark = "started by retry" // at 2 or more, while its group had a retry
-	RetriedFirst       Mark = "retried first"    // a job was reserved again, ahead of parked jobs
-	FullAtOne          Mark = "group full at 1"  // leases held back a parked job after an entry
+	PushedInGroup  Mark = "pushed in group"
+	UniqueInGroup  Mark = "unique in group"
+	DelayedInGroup Mark = "delayed in group"
+	// JobGroupsUpgraded is reached by a push into a job group, in a cluster that was upgraded from
+	// version 14.
+	JobGroupsUpgraded Mark = "groups upgraded"
+	// StartedUnbounded and the next two marks are reached when a job of a job group is reserved, with
+	// a concurrency of 0, 1, and 2 or more.
+	StartedUnbounded Mark = "started at 0"
+	StartedInOrder   Mark = "started at 1"
+	StartedBounded   Mark = "started at 2+"
+	// StartedBesideRetry is reached if a job with a concurrency of 2 or more starts while a job of its
+	// job group waits for a retry.
+	StartedBesideRetry Mark = "started by retry"
+	RetriedFirst       Mark = "retried first"   // a job was reserved again, ahead of parked jobs
+	FullAtOne          Mark = "group full at 1" // a job group's lease held back its next job
 	FullAtSeveral      Mark = "group full at 2+"
 	HeldByRetry        Mark = "held by retry"
-	TurnByAck          Mark = "turn by ack" // a parked job entered its stack in that log entry
+	// The TurnBy marks are reached when a parked job enters its stack in the log entry of that kind of
+	// request.
+	TurnByAck          Mark = "turn by ack"
 	TurnByDeadLetter   Mark = "turn by dead job"
 	TurnByPop          Mark = "turn by pop"
 	TurnByRedis        Mark = "turn by Redis"
 	JobGroupCancelled  Mark = "group cancelled"
 	StartedAfterCancel Mark = "left by cancel" // a job started that had survived a cancel of its group
-	JobGroupListed     Mark = "group listed"   // with parked jobs
+	JobGroupListed     Mark = "group listed"   // a listed job group had parked jobs
 
-	GroupRead      Mark = "group read"    // a consumer got entries
-	GroupAwaited   Mark = "group awaited" // by a read that may block
-	GroupGone      Mark = "group gone"    // such a read found it deleted
+	GroupRead      Mark = "group read"    // a read of a consumer group got entries
+	GroupAwaited   Mark = "group awaited" // a read that may block got entries
+	GroupGone      Mark = "group gone"    // a blocking read found its consumer group deleted
 	Claimed        Mark = "entry claimed"
 	EntryAcked     Mark = "entry acked"
-	PendingDeleted Mark = "pending deleted" // a consumer's pending entries had a deleted one
+	PendingDeleted Mark = "pending deleted" // a read of pending entries met a deleted entry
 )
 
 // Marks lists all marks.

@@ -47,7 +47,7 @@ func (s *Store) drawForGroup(read, mayWait bool) (encoded []byte, waits bool) {
 	case mayWait && s.Below(3) == 0:
 		next := groupRead(group, consumer, pick(s, "COUNT 1", "COUNT 3"), ">")
 		return encode(handlers.AwaitGroup{Words: next, Polled: s.Below(4) > 0}), true
-	case s.Below(6) == 0: // the model computes idle times only for requests in the log
+	case s.Below(6) == 0: // list idle times in a write, as the model has none for reads
 		return encode(dispatch.Exec{Steps: [][]byte{
 			encode(s.drawGroupWrite(group, consumer)), encode(s.drawGroupWrite(group, consumer)),
 			encode(listPending(group, "- + 10")),

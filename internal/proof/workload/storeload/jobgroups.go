@@ -46,10 +46,10 @@ func (s *Store) drawJobGroupFields(a operation.Argument) {
 			return
 		}
 		c.Group = pick(s, jobGroups...)
-		if s.Below(12) == 0 { // vary the concurrency, which counts per job
+		if s.Below(12) == 0 { // jobs of one job group may differ in their concurrency
 			c.Group.Concurrency = uint64(s.Below(3))
 		}
-		if s.Below(20) > 0 { // the other end is refused
+		if s.Below(20) > 0 { // a push with a job group is refused at the bottom
 			c.End = keyspace.Top
 		}
 		s.drawBacklog(c)
@@ -68,11 +68,12 @@ func (s *Store) drawJobGroupFields(a operation.Argument) {
 	}
 }
 
-// backlogGroup gets more jobs than one cancel deletes.
+// backlogGroup is the job group that drawBacklog fills with more jobs than one cancel deletes.
 var backlogGroup = jobGroups[0]
 
-// drawBacklog may turn a push into a push of slightly more jobs than one cancel deletes. It does so
-// at most once in a run, because the backlog slows the model down until the next cancel.
+// drawBacklog may turn c into a large push, of slightly more jobs than a single cancel of their job
+// group can delete. It does so at most once in a run, because these jobs slow the model down until
+// they are cancelled.
 func (s *Store) drawBacklog(c *native.Push) {
 	if s.hasDrawnBacklog || s.Below(16) > 0 {
 		return
@@ -150,9 +151,9 @@ func checkOrder(job model.Item, g model.GroupJobs) error {
 	return nil
 }
 
-// checkPrefix checks a delivery against the cancels of job groups on its stack, of which last is
-// the newest. If the job was parked during a cancel, that cancel must not have deleted any job in
-// front of it.
+// checkPrefix checks that a cancel of a job group has deleted jobs only from the back. If the
+// delivered job was parked during a cancel, that cancel must have spared all jobs in front of it.
+// last is the stack's newest cancel, which links to the earlier ones.
 func (s *Store) checkPrefix(job model.Item, last *model.GroupCancel) error {
 	indexOf := func(items []model.Item, id uint64) int {
 		return slices.IndexFunc(items, func(i model.Item) bool { return i.Job.ID == id })

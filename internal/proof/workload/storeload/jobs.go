@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// drawJob draws a job ID for a request on a stack: the ID of a dead or delayed job, the ID 1 to
-// stand for any other job, or 0 for none.
+// drawJob draws a job ID for a request on a stack. It returns 0 for no job, the ID of a dead or
+// delayed job, or the arbitrary ID 1.
 func (s *Store) drawJob(name string) uint64 {
 	if s.log.Version < api.QueuesSince || s.Below(2) == 0 {
 		return 0

@@ -23,8 +23,9 @@ func operationsOf(c workload.Config) []*execution.Operation {
 	})
 }
 
-// rates are about as high as the rate at which clients reserve, or lower. Their buckets hold one to
-// three tokens, and most intervals between two tokens are not whole milliseconds.
+// rates are the rate limits that clients set. Each is about as high as the rate at which clients
+// reserve, or lower. Their buckets hold one to three tokens, and most intervals between two tokens
+// are not whole milliseconds.
 var rates = []keyspace.Limit{
 	{}, {}, {Rate: 1, PerMs: 700}, {Rate: 3, PerMs: 1000}, {Rate: 7, PerMs: 100},
 	{Rate: 10, PerMs: 3001}, {Rate: 10, PerMs: 3001}, {Rate: 21, PerMs: 6000},
@@ -107,8 +108,9 @@ func (s *Store) CheckLimits() (concurrency, rate error) {
 	return concurrency, rate
 }
 
-// deliveriesInPeriod counts the deliveries in the half-open period of the rate that ends with the
-// delivery last. It omits deliveries from before the last change of the rate.
+// deliveriesInPeriod counts a stack's deliveries that lie less than one period of its rate limit
+// before last, including last itself. It omits deliveries from before the latest change of the
+// rate.
 func deliveriesInPeriod(last *model.LimitEvent) (count uint64) {
 	rate := last.Limit
 	for e := last; e != nil && last.LogTime-e.LogTime < rate.PerMs; e = e.Previous {

@@ -12,7 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// drawWakingScript draws a Lua script that fills a stack or the sorted set for which clients wait.
+// drawWakingScript draws a Lua script that may wake blocked clients. Each of its two commands
+// pushes to or pops from the stack queue, or adds to sortedQueue.
 func (s *Store) drawWakingScript(queue string) []byte {
 	value := string(s.Value())
 	commands := [][]string{{"LPUSH", queue, value}, {"RPOP", queue}, {"ZADD", sortedQueue, "1", value}}

@@ -43,7 +43,7 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 			continue
 		case !known:
 			share = newShare
-		case o.Name == "limit" && !isLimited: // even a short run gets limits
+		case o.Name == "limit" && !isLimited: // so that even a short run sets limits
 			share += 30
 		case isLimited && o.Name == "reserve": // so that reserves reach the limit
 			share += 40
@@ -89,7 +89,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				*v = strconv.AppendInt(nil, int64(s.Below(100)), 10)
 			}
 		case *bool:
-			*v = queues && f.Name != "free" && s.Below(3) == 0 // see drawUniqueFields
+			*v = queues && f.Name != "free" && s.Below(3) == 0 // drawUniqueFields sets "free"
 		case *int64:
 			*v = int64(s.Below(9)) - 4
 		case *operation.Duration:
@@ -104,13 +104,13 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 			}
 		case *[]string:
 			*v = pick(s, []string{name}, []string{"empty", name}, []string{name, "empty", name})
-			if name != s.Names[len(s.Names)-1] { // no client waits
+			if name != s.Names[len(s.Names)-1] { // only if clients do not wait on this stack
 				*v = append(*v, s.Names[0])
 			}
 		case *operation.Match:
 			*v = pick(s, operation.Anything, operation.Missing, operation.Present)
 		case *uint64:
-			if f.Name == "group_concurrency" { // see drawJobGroupFields
+			if f.Name == "group_concurrency" { // drawJobGroupFields sets this field
 				continue
 			}
 			if !strings.HasSuffix(f.Name, "backoff_ms") {
@@ -168,7 +168,8 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 	return uint64(1 + s.Below(3))
 }
 
-// nameFor returns the name of the object of the type of, such as "key", that goes with a stack.
+// nameFor derives from a stack's name the name for an object of another type. of is that type, such
+// as "key".
 func nameFor(of, stack string) string {
 	if of == "stack" {
 		return stack

@@ -20,7 +20,7 @@ type sizedStore struct {
 func (s sizedStore) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	counted := *ctx
 	s.AtQuota = ctx.Settings.AtQuota(s.counter.BytesAt(ctx.Version))
-	if ctx.Trial { // a node gives every trial an allowance, so that the store can undo it
+	if ctx.Trial { // as on a node, a first attempt gets an allowance, so that it can be undone
 		counted.Allowance = math.MaxInt32
 	}
 	outcome := s.counter.Apply(&counted, command)

@@ -26,13 +26,14 @@ func (s *Store) drawRedis(stack int, read bool) []byte {
 	return d.Draw(read)
 }
 
-// sortedQueue is the sorted set for which clients wait. Some of these clients also wait for a
-// sorted set that has the name of the awaited stack. They must not consume the wake-ups that are
-// meant for pops of that stack.
+// sortedQueue is the sorted set for which clients wait. Some of these clients also pass the name of
+// the awaited stack as a second sorted set. That tests that they do not consume the wake-ups that
+// are meant for pops of the stack.
 const sortedQueue = "sorted queue"
 
-// drawForQueue draws a write that fills the stack for which clients wait, or that waits for its
-// items. Some writes also wait for the list "empty", which no client fills.
+// drawForQueue draws a write that fills, or takes from, one of the two objects for which clients
+// wait: the stack queue, and sortedQueue. waits reports whether the client should block. Some pops
+// also name the list "empty", which no client fills.
 func (s *Store) drawForQueue(queue string) (command []byte, waits bool) {
 	push := native.Push{Stack: queue, Values: [][]byte{s.Value()}}
 	pop := native.Pop{Stack: queue, Count: 1, End: keyspace.Bottom}

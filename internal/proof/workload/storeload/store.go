@@ -66,7 +66,7 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 		r.Encoded = s.drawRedis(name, read)
 	}
 	if !read && isLuaScript(r.Encoded) {
-		r.TrialReply = execution.MaxReplyBytes // no reply is that large
+		r.TrialReply = execution.MaxReplyBytes // a limit that no reply reaches
 	}
 	return r
 }

@@ -17,7 +17,8 @@ import (
 // name in every state. Some are prefixes of others.
 var uniqueNames = []string{"u", "u\x00", "u1", "ü", "v", "w"}
 
-// drawUniqueFields may set the fields of unique jobs that the cluster version has.
+// drawUniqueFields may set the fields of a that concern unique jobs, as far as the cluster version
+// supports them.
 func (s *Store) drawUniqueFields(a operation.Argument) {
 	if s.log.Version < api.UniqueSince || s.StacksOnly {
 		return
@@ -44,7 +45,8 @@ func (s *Store) drawUniqueFields(a operation.Argument) {
 	}
 }
 
-// drawNames gives a push either one value with a name, or a name for each value.
+// drawNames makes a push unique. It either cuts the push to one value with a unique name, or gives
+// each value a unique name.
 func (s *Store) drawNames(c *native.Push) {
 	draw := func() string { return pick(s, pick(s, uniqueNames...), s.drawUniqueName(c.Stack)) }
 	if s.log.Version < api.UniquesSince || s.Below(2) == 0 {
