@@ -129,7 +129,8 @@ func (c *Client) ListDelayed(ctx context.Context, stack string, o ListDelayedOpt
 type Cancelled struct {
 	Meta
 	Cancelled bool // false: the item is no longer delayed, and was not deleted
-	// Freed is set only by CancelAndFree. It reports that the unique name was kept, and is now free.
+	// Freed is set only by CancelAndFree. It reports that the unique name was a kept name, and no
+	// longer is. A waiting or running job may still hold the name: see Client.CancelAndFree.
 	Freed bool
 }
 

@@ -188,9 +188,10 @@ func (t *transport) closeIdleTo(o origin) {
 	delete(t.idle, o)
 }
 
-// dropIdleConnections closes the idle connections to an endpoint at which an attempt got no
-// response. If a load balancer has dropped that attempt's connection, it has dropped the idle ones
-// too. With an http.Transport, it has to close the idle connections to all endpoints.
+// dropIdleConnections closes the idle connections to an endpoint at which an attempt was silent, or
+// failed after a long time. If a load balancer has dropped that attempt's connection, it has
+// dropped the idle ones too. An http.Transport can only close its idle connections to all endpoints
+// at once.
 func (c *Client) dropIdleConnections(e *endpoint) {
 	if c.pool.answeredAt(e).IsZero() {
 		// e has no idle connections, and an http.Transport would close the one that is being opened.

@@ -135,7 +135,7 @@ type nameCheck struct {
 	run     *importRun
 	seed    maphash.Seed
 	lookups []nameLookup // not sent yet
-	jobs    int          // how many of the input's jobs were added so far
+	jobs    int          // how many names were passed to add so far
 	failed  bool
 
 	exportsFrom int // no export is tried while jobs is below this

@@ -31,8 +31,8 @@ type importPart struct {
 	of        byte
 	mark      byte // one of the mark constants for a stack or a stream, or 0
 	ttlMs     uint64
-	// head holds a stack's limit, or a stream's last ID. The ID may be followed by the stream's counts
-	// and a consumer group.
+	// head holds a stack's limit, or a stream's last ID. The ID may be followed by the stream's
+	// counts, and then by one consumer group or by the backlogs that addBacklogs appends.
 	head     []byte
 	elements []byte // a member and a value for each element
 

@@ -5,7 +5,7 @@ import "slices"
 // maxReportRows bounds each list of an ImportReport. It is above the bound of a node's report.
 const maxReportRows = 200
 
-// ImportReport lists the effects of an import on workers. They may need an operator's action.
+// ImportReport lists the effects on workers for which an operator may need to act after an import.
 type ImportReport struct {
 	// Groups has the first existing consumer groups that got entries at or below their position,
 	// which XREADGROUP does not deliver. OtherGroups has the sums of the remaining groups.

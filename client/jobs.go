@@ -175,9 +175,9 @@ func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, er
 	return r.Cancelled, err
 }
 
-// CancelAndFree is like Cancel, and also frees a name that EnqueueOptions.Keep holds, so that a job
-// that is done or dead can be enqueued again. freed reports whether the name was kept. See
-// [Client.CancelAndFree].
+// CancelAndFree is like Cancel, and also ends the period for which EnqueueOptions.Keep holds the
+// name, so that a job that is done or dead can be enqueued again. freed reports whether the name
+// was kept. See [Client.CancelAndFree].
 func (q *Jobs[T]) CancelAndFree(ctx context.Context, unique string) (
 	cancelled, freed bool, err error,
 ) {

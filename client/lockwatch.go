@@ -81,7 +81,7 @@ const (
 )
 
 // awaitLoss is like await, for a held lock. If another cluster answers at the only endpoint, it
-// tries again up to foreignRetries times.
+// tries again, up to foreignRetries times in a row.
 func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
 	endpoints := &w.client.pool
 	for retry := 0; ; retry++ {

@@ -54,7 +54,7 @@ type retryLoop struct {
 	stopped    bool      // no further attempt begins
 	awaitUntil time.Time // once stopped, until when open attempts may still answer
 	decisive   *attempt  // the attempt that succeeded or got a final error; may be nil
-	final      *Error    // the error that ended the call; nil after a success or a timeout
+	final      *Error    // the error that stopped the loop, if any; a timeout leaves it nil
 }
 
 // do sends a call until it has a final answer or its time is up.

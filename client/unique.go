@@ -121,9 +121,10 @@ func (c *Client) CancelUnique(ctx context.Context, stack, name string, o WriteOp
 	return c.cancelByName(ctx, stack, name, false, o)
 }
 
-// CancelAndFree is like CancelUnique, and also frees a name that UniqueOptions.Keep holds, whatever
-// the outcome of its job. So a job that is done, dead or was cancelled by its ID can be pushed
-// again. A waiting job still holds the name, and so does a running job that was pushed with Keep.
+// CancelAndFree is like CancelUnique, and also ends the period for which UniqueOptions.Keep holds
+// the name, whatever the outcome of its job. So a job that is done, dead or was cancelled by its ID
+// can be pushed again. A waiting job still holds the name, and so does a running job that was
+// pushed with Keep.
 //
 // Before cluster version 11 it changes nothing, and returns ErrNeedsUpgrade.
 func (c *Client) CancelAndFree(ctx context.Context, stack, name string, o WriteOptions) (
