@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// A dialer connects to the first address of a name that accepts. If the node there hangs or is cut
-// off, every attempt would fail. So a name with several addresses has an endpoint for each of them,
-// with connections of its own. They share the URL, so TLS and the Host header keep the name.
+// If a DNS name has several addresses, a dialer uses the first address that accepts the connection.
+// If the node there hangs or is cut off, every attempt would fail. So the pool has an endpoint for
+// each address, with connections of its own. These endpoints share the URL, so TLS and the Host
+// header still use the name.
 
 // resolveInterval is the shortest time between two lookups of a name.
 const resolveInterval = time.Second
@@ -38,7 +39,8 @@ func lookupFor(given *http.Client) func(context.Context, string) ([]string, erro
 func newEndpoint(address string, given bool) *endpoint {
 	e := &endpoint{url: address, given: given}
 	u, err := url.Parse(address)
-	// The addresses of localhost are one machine, and refuse a connection without delay.
+	// localhost needs no endpoint for each address: its addresses all lead to one machine, and an
+	// address without a listener refuses a connection at once.
 	if err == nil && net.ParseIP(u.Hostname()) == nil && u.Hostname() != "localhost" {
 		e.name = u.Hostname()
 	}

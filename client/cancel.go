@@ -14,9 +14,9 @@ import (
 const fenceTimeout = 2 * time.Second
 
 // mustFence reports whether a write that ended with err may still be waiting at a node, and so must
-// be fenced. Any operation that a Caller calls by name may wait. But a fence uses up the write's
-// identity. So if the user chose the key or sequence number, the write is fenced only if it is
-// known to wait.
+// be fenced. The client cannot tell whether an operation of a Caller waits, so it normally fences
+// all of them. But a fence uses up the write's key or sequence number. So if the user chose that
+// identity, the write is fenced only if it is known to wait.
 func (k *call) mustFence(err *Error) bool {
 	if !k.write || err.Outcome != OutcomeUnknown || !errors.Is(err.cause, context.Canceled) ||
 		k.key == "" && k.session == nil {
@@ -30,10 +30,12 @@ func (k *call) mustFence(err *Error) bool {
 // write was applied, and an error with ErrNotApplied if it never will be. If the cluster does not
 // answer in time, it returns the original error, cancelled.
 func (c *Client) fenceCancelled(ctx context.Context, k call, cancelled *Error) (reply, *Error) {
-	// The key may expire during the fence, and then a successful fence does not prove that the write
-	// was not applied. expiring tracks that expiry. But a long wait can outlast a short retention
-	// without any fault. So the expiry that this call computed is ignored if its wait is as long as
-	// the retention, and for a call by name, whose wait is unknown.
+	// The idempotency key may expire during the fence. A successful fence then does not prove that the
+	// write was not applied. expiring is a copy of the call that tracks the key's expiry.
+	//
+	// A long wait can outlast a short retention period without any fault. So expiring ignores the
+	// expiry that this call computed if the wait is at least as long as the retention period, or if
+	// the wait is unknown, as for an operation of a Caller.
 	expiring := k
 	if k.longPoll.wait < c.Retention() && !k.byName {
 		expiring.known = cancelled.known

@@ -100,7 +100,9 @@ func (p *pool) learn(e *endpoint, s *Status) *Error {
 	}
 	switch {
 	case p.fixed || s.Applied < p.applied: // a node that is behind has an old list of members
-	case s.Health == codeQuarantined: // its list may be old too, and may be the only way to the others
+	// A quarantined node's list may be old too, but may be the only way to find the other nodes. So
+	// add its members, and remove no endpoint.
+	case s.Health == codeQuarantined:
 		p.addMembers(scheme, s.Members)
 	default:
 		p.applied = s.Applied
@@ -155,9 +157,10 @@ func (c *Client) Advertised() []string {
 // and none has been in service since. Otherwise it returns nil. Another process that was given the
 // same endpoints may need the fallbacks to reach the cluster.
 //
-// That process cannot tell this cluster from another one, and behind a tunnel the members'
-// addresses may lead to another. So there are no fallbacks until a member has answered at an
-// advertised address, and an address at which another cluster has answered is left out.
+// Such a process cannot tell this cluster from another one. If the client connects through a
+// tunnel, the members' addresses may lead to another cluster. So there are no fallbacks until a
+// member has answered at an advertised address, and an address at which another cluster has
+// answered is left out.
 func (c *Client) Fallbacks() (urls []string) {
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
@@ -210,9 +213,9 @@ func (p *pool) memberURLs(scheme string, members []Member) (urls []string) {
 	return urls
 }
 
-// url returns the member's URL. scheme is that of the endpoint that listed the member. It overrides
-// an advertised http, because the member may be behind a proxy that terminates TLS. An advertised
-// https is kept.
+// url returns the member's URL. The caller passes the scheme of the endpoint that listed the
+// member. That scheme replaces an advertised http, because the member may be behind a proxy that
+// terminates TLS. An advertised https is kept.
 func (m *Member) url(scheme string) string {
 	if strings.HasPrefix(m.HTTP, "https://") {
 		scheme = "https"

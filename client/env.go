@@ -30,7 +30,7 @@ func OptionsFromEnv() (Options, error) {
 	var o Options
 	isSeparator := func(r rune) bool { return r == ',' || r <= ' ' || r == byteOrderMark }
 	for _, e := range strings.FieldsFunc(os.Getenv("DRYSTONE_ENDPOINTS"), isSeparator) {
-		if strings.HasPrefix(e, ":") { // a listen address
+		if strings.HasPrefix(e, ":") { // only a port, as in a listen address
 			e = "localhost" + e
 		}
 		if _, err := normalEndpoint(e); err != nil || !strings.ContainsAny(e, ":/") {
@@ -93,8 +93,8 @@ func parseKeyPair(content []byte) (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// followPEM reads and parses the file at path. It returns a function that rereads the file on each
-// call, and returns the last value that parsed successfully.
+// followPEM reads and parses the file at path. The returned function rereads the file on each call,
+// and returns the last value that parsed successfully.
 func followPEM[T any](path string, parse func([]byte) (T, error)) (current func() T, err error) {
 	content, err := readPEM(path)
 	if err != nil {

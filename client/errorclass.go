@@ -48,7 +48,7 @@ func (e *Error) outlastsOutage() bool {
 	case codeOutcomeUnknown, codeReplyForgotten, codeFenced:
 		return false
 	}
-	if e.cause != nil { // the call ran out of time, not out of endpoints
+	if e.cause != nil { // the call's context ended, so a later call may still succeed
 		return false
 	}
 	return last.isEndpointUnusable || last.Code == CodeOtherCluster ||

@@ -36,10 +36,10 @@ func (c *Client) FreeReplies(ctx context.Context) error {
 	}
 }
 
-// free replaces the stored reply in key slot s with a small one. It does so by sending a write
-// without effect as the slot's next write: a Forget of a request that never existed. A Forget of
-// the slot's last write would be unsafe, because its number could then be executed again, and a
-// late duplicate would take effect twice.
+// free replaces the stored reply in key slot s with a small one. It sends a write without effect as
+// the slot's next write: a Forget of a request that never existed. Forgetting the slot's last write
+// instead would be unsafe, because the cluster would then execute a late duplicate of that write
+// again.
 func (c *Client) free(ctx context.Context, s *slot) error {
 	k := call{
 		method: http.MethodDelete, path: requestPath("slot:" + s.name), write: true, idempotent: true,

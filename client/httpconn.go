@@ -34,7 +34,7 @@ type conn struct {
 	expiry    *time.Timer // closes the connection when it has been idle too long; may be nil
 
 	received int  // bytes of the current response
-	inHeader bool // the header is being read, so maxHeaderBytes limits received
+	inHeader bool // Read is in the response's header, to which maxHeaderBytes applies
 }
 
 func newConn(t *transport, o origin, socket, stream net.Conn) *conn {
@@ -61,8 +61,9 @@ func (c *conn) close() {
 	c.socket.Close()
 }
 
-// roundTrip sends a request, and reads the header of its response. The connection returns to the
-// pool or is closed when the response's body ends or is closed, and is closed after an error.
+// roundTrip sends a request, and reads the header of its response. After an error, it closes the
+// connection. Otherwise the connection stays in use until the response's body ends or is closed,
+// and then returns to the pool if it can be reused.
 func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 	b := c.hold(r.Context(), time.Time{})
 	// The response is read even if sending fails, because it may give the reason.

@@ -194,13 +194,14 @@ func (t *transport) closeIdleTo(o origin) {
 // at once.
 func (c *Client) dropIdleConnections(e *endpoint) {
 	if c.pool.answeredAt(e).IsZero() {
-		// e has no idle connections, and an http.Transport would close the one that is being opened.
+		// e has never answered, so it has no idle connections. An http.Transport would also close a
+		// connection that is still being opened.
 		return
 	}
 	h := c.httpFor(e)
 	if t, own := h.Transport.(*transport); own {
 		t.closeIdleTo(originOf(e.url))
-		t.base.CloseIdleConnections() // those through a proxy
+		t.base.CloseIdleConnections() // t.base has the connections through a proxy
 		return
 	}
 	h.CloseIdleConnections()

@@ -35,7 +35,8 @@ func (u *upload) attach(r *http.Request) {
 	}
 	r.ContentLength = int64(len(u.body))
 	r.GetBody = func() (io.ReadCloser, error) {
-		if u.isTraced.Load() && !a.call.isLarge() { // net/http sends it in one packet with the header
+		// net/http sends a bytes.Reader in one packet with the header.
+		if u.isTraced.Load() && !a.call.isLarge() {
 			return io.NopCloser(bytes.NewReader(u.body)), nil
 		}
 		return io.NopCloser(&uploadReader{upload: u}), nil
@@ -43,9 +44,9 @@ func (u *upload) attach(r *http.Request) {
 	r.Body, _ = r.GetBody()
 }
 
-// close ends the upload. If the transport does not report its connections, close adds to the
-// attempt's count the connections on which a write may have been sent. fault is the transport's
-// error, or nil.
+// close ends the upload. fault is the transport's error, or nil. If the transport does not report
+// its connections, close estimates on how many of them a write may have been sent, and adds that
+// number to the attempt's connections.
 func (u *upload) close(fault error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -58,7 +59,8 @@ func (u *upload) close(fault error) {
 	hasNoConnection := op != nil && op.Op == "dial" || makesEndpointUnusable(fault)
 	switch {
 	case errors.Is(fault, http.ErrServerClosed): // an in-process node had already closed
-	// With a key, the transport may have sent the request on an earlier connection.
+	// After a failure to connect, a request without an idempotency key was not sent. A request with a
+	// key may have been sent on an earlier connection, because the transport resends it.
 	case hasNoConnection && a.call.key == "":
 	case len(u.body) == 0:
 		a.connections.Add(1)

@@ -13,9 +13,12 @@ import "bytes"
 //
 // Only the first 256 groups of a stream have backlogs. For any other group, the import restores
 // only the entries that were pending in the input, and reports every entry at or below the group's
-// position as hidden. An entry that is pending in the input becomes pending when the import reaches
-// the group's line, even if a worker has acknowledged it meanwhile. A group that a worker creates
-// at $ during the import skips the entries that were imported before.
+// position as hidden (see ImportEntries.Hidden).
+//
+// Workers that run during an import can interfere in two ways. An entry that is pending in the
+// input becomes pending when the import reaches the group's line, even if a worker has acknowledged
+// it meanwhile. And a group that a worker creates at $, the end of the stream, skips the entries
+// that were imported before.
 
 const (
 	// importUndoSince is the cluster version that accepts backlogs, and stores an import's report.
@@ -91,7 +94,7 @@ func (r *importRun) addBacklogs(p *importPart) {
 	for _, g := range r.input.groups[p.object()] {
 		longer := appendBytes(appendBytes(backlogs, g.name), g.backlog(p))
 		if len(longer)+len(p.elements) > maxElementBytes {
-			break // the request would be too large; the report counts the entry as hidden
+			break // the request would be too large; the remaining groups get no backlog
 		}
 		backlogs = longer
 		p.backlogBits += p.count

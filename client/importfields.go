@@ -75,8 +75,8 @@ func (p *importParser) object(f jsonFields, name string, v rawJSON) jsonFields {
 	return f
 }
 
-// only fails the parse if f has a field that is not in known, because a misspelled field would
-// silently lose data.
+// only checks that f has only the fields in known. An unknown field fails the parse, because
+// ignoring a misspelled field would silently lose data.
 func (p *importParser) only(f jsonFields, of string, known ...string) {
 	for i := range f {
 		if !slices.Contains(known, string(f[i].name)) && (!f[i].value.is('n') || len(f) == maxFields) {
@@ -174,7 +174,8 @@ func (p *importParser) number(name string, v rawJSON, minimum, maximum uint64) u
 	return uint64(n)
 }
 
-// absoluteTime returns a time in Unix ms, or 0 if it is absent or the relative time is to be used.
+// absoluteTime parses an RFC 3339 time, and returns it in Unix ms. It returns 0 if v is absent, or
+// if ImportOptions.RelativeTimes is set and the line also has a relative time, relativeMs.
 func (p *importParser) absoluteTime(name string, v rawJSON, relativeMs uint64) uint64 {
 	if v == nil {
 		return 0
@@ -189,8 +190,8 @@ func (p *importParser) absoluteTime(name string, v rawJSON, relativeMs uint64) u
 	return uint64(max(t.UnixMilli(), 1))
 }
 
-// choice reports whether v equals the keyword in yes. It fails the parse unless v is that keyword,
-// the keyword in no, or absent.
+// choice parses a value that must be absent or one of two keywords, which the parameters no and yes
+// give. It reports whether v is the keyword yes.
 func (p *importParser) choice(name string, v rawJSON, no, yes string) bool {
 	if len(v.word()) > 0 && !v.isWord(no) && !v.isWord(yes) {
 		p.mismatch(name, v, no+" or "+yes)

@@ -16,8 +16,8 @@ type importForecast struct {
 	NowMs          int64  `json:"now_ms"`
 }
 
-// compare sends a batch with all its elements to be checked, and records the objects in which a
-// merge keeps a value other than the input's.
+// compare sends a batch, including its elements, to the cluster's check, which writes nothing. It
+// records the objects in which a merge would keep a value that differs from the input's.
 func (r *importRun) compare(action string, b *importBatch) (reply importReply, _ error) {
 	if err := r.request(checkPath, action, b, &reply); err != nil {
 		return reply, err
@@ -55,7 +55,7 @@ func (r *importRun) forecast() error {
 	err := r.eachBatch("comparing", r.addBacklogs, func(b *importBatch) error {
 		reply, err := r.compare("finish", b)
 		if reply.ClusterVersion == 0 && reply.Replaced+reply.Skipped+reply.Conflicts == 0 {
-			reply.AddedBytes = uint64(len(b.body)) // without the overhead, which only a node can count
+			reply.AddedBytes = uint64(len(b.body)) // an old node sends no estimate, so use the batch's size
 		}
 		if b.end() > r.last.Position {
 			added, freed = added+reply.AddedBytes, freed+reply.FreedBytes

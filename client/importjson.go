@@ -16,7 +16,8 @@ type rawJSON []byte
 
 func (v rawJSON) is(first byte) bool { return len(v) > 0 && v[0] == first }
 
-// jsonSequence is the rest of an array's elements, or of an object's names and values in turn.
+// jsonSequence is the unread content of a JSON array or object. In an object, names and values
+// alternate.
 type jsonSequence []byte
 
 func (v rawJSON) content() jsonSequence { return jsonSequence(v[1 : len(v)-1]) }

@@ -34,8 +34,8 @@ var otherFormats = []struct{ magic, cause string }{
 type lineReader struct {
 	from   *bufio.Reader
 	ending byte
-	number uint64 // of the last line
-	ended  bool   // the last line has no ending
+	number uint64 // the number of the line that next returned last
+	ended  bool   // the input ended within that line, without a line break
 	line   []byte
 }
 
@@ -96,7 +96,8 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 	return n, s.err
 }
 
-// utf16Reader converts UTF-16 to UTF-8. An invalid character becomes a byte that is invalid too.
+// utf16Reader converts UTF-16 to UTF-8. It converts invalid UTF-16 to the byte 0xff, which is
+// invalid UTF-8.
 type utf16Reader struct {
 	from    *bufio.Reader
 	order   binary.ByteOrder

@@ -16,18 +16,19 @@ import (
 // before the first write, because afterwards the imported jobs themselves would hold the names.
 
 const (
-	// maxNameLookups bounds the lookups of single names. The input's first maxNameLookups names are
-	// looked up one by one, and after that at most as many for each stack. Other names are compared
-	// with one export of their stack. So a few jobs do not need an export of a large stack, and a
-	// million jobs do not need a million requests.
+	// maxNameLookups bounds the requests that look up a single unique name. The input's first
+	// maxNameLookups names are looked up one by one. After them, each stack gets at most
+	// maxNameLookups further lookups; if it has more names, they are compared with one export of the
+	// stack. So a few jobs do not need an export of a large stack, and a million jobs do not need a
+	// million requests.
 	maxNameLookups = 256
 	// minExportNames is how many names make an export worthwhile. Lookups run concurrently, but
 	// exports run one at a time.
 	minExportNames = concurrentNameLookups
-	// lookupBytes is how much of an export takes about as long as one lookup.
+	// lookupBytes is how many bytes of an export can be read in about the time of one lookup.
 	lookupBytes = 8 << 10
-	// exportBackoff limits the cost of abandoned exports. If an export for 50 names is abandoned as
-	// too large, tryExport is not called for the next 400 names.
+	// exportBackoff limits the cost of exports that are abandoned as too large. After one that was to
+	// check n names, tryExport is not called for the next exportBackoff*n names.
 	exportBackoff = 8
 
 	concurrentNameLookups = 32
@@ -64,8 +65,8 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 		}
 		if end&failureFollows != 0 {
 			member.bytes()  // the error
-			member.number() // its time
-			member.number() // its deliveries
+			member.number() // the time of the failure
+			member.number() // the deliveries of the dead letter
 		}
 		if !yield(member.bytes()) {
 			return
@@ -73,8 +74,9 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 	}
 }
 
-// checkNames counts the jobs of a merge whose names are taken. It returns only an error of the
-// input: after a failed read, the remaining names count as unchecked.
+// checkNames counts the jobs of a merge whose unique names are taken. It returns an error only if
+// it cannot go through the input. If a read from the cluster fails, the remaining names count as
+// unchecked.
 func (r *importRun) checkNames() error {
 	if r.options.Mode != ImportMerge || r.input.uniqueJobs == 0 {
 		return nil
@@ -120,8 +122,8 @@ func (r *importRun) mayExist(stack ImportObject) bool {
 	return !listsAll || slices.Contains(r.result.Changed, stack)
 }
 
-// isOvertaken reports whether another run has imported more of this input since the last check.
-// A name may then be taken by the input's own job.
+// isOvertaken reports whether another run has imported more of this input since the last check. If
+// so, a name that seems taken may belong to a job of this very input.
 func (r *importRun) isOvertaken() bool {
 	var reply importReply
 	if r.options.Restart || r.request(checkPath, "advance", &importBatch{}, &reply) != nil {
@@ -143,8 +145,9 @@ type nameCheck struct {
 	stack string
 	// pending holds the stack's unchecked names. Their number decides between lookups and an export.
 	pending []nameLookup
-	// resumed is set if an earlier run has imported a part of the stack. An export lists the kept
-	// names first, so a name that is kept and has no job may then come from this very input.
+	// resumed is set if an earlier run has imported a part of the stack. An export lists a stack's
+	// kept names before its jobs, so a kept name without a job may have come from that run. Such a
+	// name counts as unchecked.
 	resumed bool
 	// exported is the stack of the last export. jobNames and keptNames are the sorted hashes of its
 	// names.
@@ -221,7 +224,7 @@ func (c *nameCheck) loadExport(stack string) {
 	}
 }
 
-// compareWithExport records whether an export of a job's stack has its name.
+// compareWithExport looks for l's unique name in an export of its stack, and records the result.
 func (c *nameCheck) compareWithExport(l nameLookup) {
 	c.loadExport(l.Stack)
 	if c.failed {
@@ -244,7 +247,7 @@ func (c *nameCheck) flush() {
 	}
 	running.Wait()
 	for _, l := range c.lookups {
-		if l.isDead { // only an export shows whether its name is kept
+		if l.isDead { // the job is dead; only an export shows whether its name is still kept
 			c.compareWithExport(l)
 		} else {
 			c.record(l)

@@ -19,12 +19,13 @@ const markTransient, markPaused, markGroup, markBacklog = 1, 2, 3, 4
 // cluster counts progress in parts, so with other bounds an interrupted import would not resume.
 const maxPartElements, maxPartBytes = 256, 64 << 10
 
-// importPart is an object, or some of its elements.
+// importPart is the unit in which an input is imported: a whole object, such as a key or a stack,
+// or some of a large object's elements.
 type importPart struct {
 	line     uint64
 	database byte
 	name     []byte
-	count    uint64 // of elements
+	count    uint64 // the number of elements
 
 	export    uint64 // the line on which the enclosing export begins, or 0
 	continues bool   // the previous part belongs to the same object
@@ -36,8 +37,8 @@ type importPart struct {
 	head     []byte
 	elements []byte // a member and a value for each element
 
-	// Absolute times are in Unix ms, or 0. They are kept apart from the content, so that they change
-	// neither the input's ID nor where a line is cut.
+	// expiresAt and dueAt hold absolute times in Unix ms, or 0. They are stored apart from the part's
+	// content, so that they affect neither the input's digest nor where a line is split into parts.
 	expiresAt uint64
 	dueAt     []byte // a time for each delayed item and kept name
 

@@ -7,8 +7,9 @@ const maxReportRows = 200
 
 // ImportReport lists the effects on workers for which an operator may need to act after an import.
 type ImportReport struct {
-	// Groups has the first existing consumer groups that got entries at or below their position,
-	// which XREADGROUP does not deliver. OtherGroups has the sums of the remaining groups.
+	// Groups lists the first existing consumer groups for which the import added entries at or below
+	// the group's position. XREADGROUP does not deliver such entries. OtherGroups has the sums of the
+	// remaining groups.
 	Groups      []ImportGroup `json:"groups,omitempty"`
 	OtherGroups ImportEntries `json:"other_groups,omitzero"`
 	// GroupsIncomplete reports that some groups were not examined, because a node was too old or
@@ -27,7 +28,8 @@ type ImportReport struct {
 	OtherUnlimited uint64         `json:"other_unlimited,omitempty"`
 }
 
-// ImportGroup is a consumer group that got entries at or below its position.
+// ImportGroup is a consumer group whose stream got imported entries at or below the group's
+// position.
 type ImportGroup struct {
 	Stream ImportObject `json:"stream"`
 	Group  string       `json:"group"`
@@ -52,7 +54,8 @@ func (e *ImportEntries) add(more ImportEntries) {
 	e.Hidden += more.Hidden
 }
 
-// nodeReport is the report in a reply. Nodes before cluster version 7 may not send it.
+// nodeReport is the JSON form of an ImportReport, as a node sends it in the reply to a batch. Nodes
+// before cluster version 7 may not send it.
 type nodeReport struct {
 	Groups         []nodeReportRow
 	OtherGroups    ImportEntries `json:"other_groups"`

@@ -34,7 +34,7 @@ type importRun struct {
 	clock   importClock
 	hasUndo bool // the cluster had version importUndoSince when the run began
 
-	lastDiffering ImportObject // an object may differ in several parts
+	lastDiffering ImportObject // the object last counted in Differing, to count it only once
 }
 
 type importReply struct {
@@ -62,7 +62,7 @@ func (r *importReply) hashMargin() uint64 {
 // of the input's parts that precede it.
 type importBatch struct {
 	from, elements uint64
-	size           int    // of names and elements, before times are converted
+	size           int    // the bytes of names and elements, before times are converted
 	now            uint64 // the time from which its TTLs and delays count, in Unix ms
 	body           []byte
 	parts          []batchedPart
@@ -135,8 +135,8 @@ func (r *importRun) resume() error {
 	return nil
 }
 
-// findProgress reads the progress into r.last. If release 0.4 has begun the import, it selects that
-// release's order.
+// findProgress reads the progress of earlier runs into r.last. If release 0.4 began the import,
+// findProgress switches the input to that release's order, which is by name and without stages.
 func (r *importRun) findProgress() error {
 	since := r.last.Op
 	err := r.send(checkPath, "advance", &importBatch{})
@@ -173,8 +173,9 @@ func (r *importRun) writeAll() error {
 	if err := r.eachBatch("importing", r.addBacklogs, r.write); err != nil {
 		return err
 	}
-	// The finishing batch, which removes the progress, has no data. So the progress still exists if
-	// the reply to a batch with data is lost.
+	// Write the receipt before the finishing batch removes the import's progress from the cluster.
+	// That batch has no data, so the progress still exists whenever the reply to a batch with data is
+	// lost.
 	if receipt != "" && os.MkdirAll(r.options.ReceiptDir, 0o700) == nil {
 		_ = os.WriteFile(receipt, nil, 0o600) // a read-only home directory must not fail the import
 	}
@@ -193,7 +194,7 @@ func (r *importRun) eachBatch(
 	flush := func() error {
 		err := do(b)
 		r.options.Progress(phase, b.end(), r.input.parts)
-		// A failed attempt may still read the old body.
+		// Allocate a new body, because a failed attempt may still be reading the old one.
 		*b = importBatch{
 			from: b.end(), body: make([]byte, 0, min(cap(b.body), 2*maxImportBytes)), parts: b.parts[:0],
 			now: r.clock.now(),
@@ -255,12 +256,14 @@ func (r *importRun) check(b *importBatch) error {
 	return r.noteConflict(b)
 }
 
-// write sends a batch until it is applied. The cluster ignores an import's first batch if the op in
-// the parameter since is older than the cluster's records. The reply then has a newer op for the
-// next try.
+// write sends a batch until it is applied. Each request has the op of the previous reply as its
+// parameter "since". The cluster ignores an import's first batch if it has dropped a record of
+// import progress that changed after that op. The reply then has a newer op for the next try.
 func (r *importRun) write(b *importBatch) error {
 	r.result.Expired, r.last.Differing = r.result.Expired+b.expiredAfter(0), nil
-	// A batch that another run has applied is compared too: that run may have reported nothing.
+	// writeCompares is true if the reply to the write reports the values that differ. Otherwise a
+	// merge compares them in a request of its own. It does so even for a batch that another run has
+	// applied, because that run may have reported nothing.
 	writeCompares := r.last.ClusterVersion >= importDiffsSince && r.last.Position < b.end()
 	if b.hasEntries && !r.hasUndo {
 		writeCompares = false // only the reply to a check reports the consumer groups
@@ -295,7 +298,8 @@ func (r *importRun) noteConflict(b *importBatch) error {
 		return nil
 	}
 	p := b.parts[r.last.Conflict-1]
-	if cmp.Or(r.options.Mode, importRefuse) == importRefuse { // the node would never get past it
+	// In this mode, the node would stop at the conflicting part on every try.
+	if cmp.Or(r.options.Mode, importRefuse) == importRefuse {
 		return &ImportError{p.line, fmt.Sprintf("the name %s already exists", p), ErrExists}
 	}
 	r.result.ConflictLine = cmp.Or(r.result.ConflictLine, p.line)

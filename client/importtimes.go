@@ -63,8 +63,9 @@ func (c *importClock) convert(p *importPart, now uint64) {
 }
 
 // skip replaces a part of an expired object by an empty set, which the cluster counts as created
-// but does not store. Leaving the part out would change the numbers of the later parts. The TTL of
-// 1 ms makes the rest of the object expire, in case a run with different times continues it.
+// but does not store. Leaving the part out would change the numbers of the later parts. Another run
+// with different times may go on to import the object's remaining parts, so the set has a TTL of 1
+// ms, which makes them expire.
 func (c *importClock) skip(p *importPart) error {
 	if len(c.placeholder) > maxNameBytes {
 		return lineError(p.line, "the object has expired, and the token's prefix is too long to skip "+

@@ -54,8 +54,9 @@ type EnqueueOptions struct {
 	// A job without a group counts as a group of its own, so give all jobs of a queue a group, or
 	// none.
 	Group string
-	// GroupConcurrency lets the job start only while fewer jobs of its group are running. It requires
-	// Group, and is at most a million; 0 means no limit. Give all jobs of a group the same number.
+	// GroupConcurrency lets the job start only while fewer than this many jobs of its group are
+	// running. It requires Group, and is at most a million; 0 means no limit. Give all jobs of a group
+	// the same number.
 	//
 	// With 1, the job also waits for the group's retries, so the group runs in order. A job that
 	// becomes a dead letter no longer blocks its group, and a delayed job joins the back of its group
@@ -163,10 +164,10 @@ func (q *Jobs[T]) Get(ctx context.Context, unique string) (JobStatus, error) {
 	return q.client.GetJob(ctx, q.stack, unique, ReadOptions{})
 }
 
-// Cancel deletes the job with a unique name while it is delayed, until its time or for a retry, and
-// frees the name. It returns false, and changes nothing, if no such job is delayed: a job that is
-// waiting, running or finished cannot be cancelled, and neither can a job that is still in an
-// outbox.
+// Cancel deletes the job with a unique name, and frees the name, if the job is delayed: it is not
+// due yet, or it waits for a retry. It returns false, and changes nothing, if no such job is
+// delayed: a job that is waiting, running or finished cannot be cancelled, and neither can a job
+// that is still in an outbox.
 func (q *Jobs[T]) Cancel(ctx context.Context, unique string) (cancelled bool, err error) {
 	r, err := q.client.CancelUnique(ctx, q.stack, unique, WriteOptions{})
 	if errors.Is(err, ErrNoSuchStack) {

@@ -9,7 +9,7 @@ import (
 // bulkPush is one step in a transaction of EnqueueMany. It holds adjacent jobs whose options are
 // equal, apart from their unique names. Either all of them have a name, or none has.
 type bulkPush struct {
-	jobFields // of the first job
+	jobFields // the options of the push's first job
 	values    [][]byte
 	names     []string
 }
@@ -67,7 +67,7 @@ func (p bulkPush) appendFields(body []byte) []byte {
 	for _, value := range p.values {
 		body = append(body, '"')
 		for _, c := range value {
-			if c == '"' || c == '\\' { // compact JSON has no control characters
+			if c == '"' || c == '\\' { // value is compact JSON, so it has no control characters to escape.
 				body = append(body, '\\')
 			}
 			body = append(body, c)

@@ -48,7 +48,7 @@ func losesAllFields(t reflect.Type) bool {
 	for _, field := range reflect.VisibleFields(t) {
 		tag := field.Tag.Get("json")
 		if tag == "-" || field.Name == "_" || tag == "" && isEmbeddedStruct(field) {
-			continue // the fields of an embedded struct follow it
+			continue // VisibleFields lists an embedded struct's fields separately
 		}
 		if field.IsExported() || isEmbeddedStruct(field) {
 			return false

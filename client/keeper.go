@@ -14,8 +14,8 @@ const MinTTL = 100 * time.Millisecond
 // suspensionCheck is how often a waiting keeper checks whether the machine has been suspended.
 const suspensionCheck = time.Second
 
-// continuousNow returns the time on a clock that goes on while the machine is suspended, as the
-// cluster's does. Go's monotonic clock and its timers stop.
+// continuousNow returns the time on a clock that keeps running while the machine is suspended, as
+// the cluster's clock does. Go's monotonic clock and its timers stop during a suspension.
 func continuousNow() time.Time { return time.Now().Add(timeSuspended()) }
 
 // keeper renews a lease or a lock, and cancels a context before it can expire.
@@ -63,7 +63,8 @@ func (k *keeper) renewBy(ctx context.Context, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(withFreeHedge(ctx), deadline)
 	defer cancel()
 	return retry(ctx, nil, func(WriteOptions) error {
-		// A duplicate renewal is harmless. A new idempotency key lets the TTL count from this call.
+		// Each try uses a new idempotency key, so that the TTL can be counted from this try. It is
+		// harmless if an earlier try is applied too.
 		sent := time.Now().Add(k.timeSuspended())
 		err := k.renew(ctx, WriteOptions{})
 		if err == nil {
@@ -86,7 +87,7 @@ func (k *keeper) confirm(ctx context.Context, report func(error)) error {
 		switch {
 		case err == nil && time.Now().Before(k.after(2)):
 			return nil
-		case err == nil: // this process was paused
+		case err == nil: // renewed, but half the TTL has passed, as after a pause: renew again
 		case !isTransient(err) || ctx.Err() != nil:
 			return err
 		case report != nil:

@@ -46,14 +46,14 @@ func (w *watch) list(ctx context.Context) error {
 		for _, k := range page.Keys {
 			v, err := untilAdmitted(ctx, func() (Value, error) { return w.client.Get(ctx, k.Key, recent) })
 			if errors.Is(err, ErrNoSuchKey) || errors.Is(err, &Error{Code: codeWrongType}) {
-				continue // it was deleted since
+				continue // the key was deleted after the page was read
 			}
 			if err != nil {
 				return err
 			}
 			op := opOf(v.Revision)
 			if v.Revision == unknownRevision {
-				op = v.Op // the value has all changes up to the read
+				op = v.Op // the value reflects all changes up to the op of the read
 			}
 			if op > start {
 				w.listed[k.Key] = op
@@ -69,7 +69,8 @@ func (w *watch) list(ctx context.Context) error {
 		endedEarly := changes.isClosed()
 		e, ok := changes.take()
 		switch {
-		case !ok && endedEarly: // the outage that has ended the stream may be over
+		// The stream ended earlier, perhaps in an outage that is over now, so let watch.follow reopen it.
+		case !ok && endedEarly:
 			w.last = changes.last
 			w.heard = ctx.Err() != nil
 			return nil

@@ -40,8 +40,10 @@ func (c *Client) localHasStopped() bool {
 	return ok && node.HasStopped()
 }
 
-// awaitsUpgrade reports whether to retry a call that was refused with needs_upgrade. A new cluster
-// begins with an old version too, and a slow machine may take any time to raise it.
+// awaitsUpgrade reports whether to retry a call that was refused with needs_upgrade. It allows
+// retries for upgradeTimeout. With a node in this process, that time starts again while the node
+// reports that the version is being raised: even a new cluster begins at an old version, and a slow
+// machine may take any time to raise it.
 func (c *Client) awaitsUpgrade(h *history) bool {
 	node, isLocal := c.local.(localStatus)
 	if !isLocal {
@@ -64,10 +66,10 @@ func (c *Client) limit(caller context.Context, h *history, timeout time.Duration
 	return h.limit(caller, timeout)
 }
 
-// maxAttempt returns the longest timeout for one attempt. It limits only attempts at a node in this
-// process, however distant the call's deadline. The cluster rejects a write after the timeout of
-// its attempt, so an abandoned write cannot be applied after the idempotency key of its retry has
-// expired.
+// maxAttempt returns the longest timeout for one attempt. Over HTTP there is no limit. At a node in
+// this process, the limit applies however distant the call's deadline is. The cluster rejects a
+// write once its attempt has timed out. So the limit keeps an abandoned attempt from being applied
+// after the idempotency key of its retry has expired.
 func (c *Client) maxAttempt(k *call) time.Duration {
 	switch {
 	case c.local == nil:
@@ -165,7 +167,7 @@ type LocalWrite struct {
 
 	client   *Client
 	givenKey string
-	endpoint *endpoint // nil: the client makes the first attempt too
+	endpoint *endpoint // nil if the caller does not make the first attempt
 	began    time.Time
 }
 

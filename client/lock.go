@@ -25,12 +25,12 @@ var (
 
 // LockOptions are the options of Lock.
 type LockOptions struct {
-	// TTL is how long the lock outlives a holder that has crashed, at least MinTTL. A live holder
-	// keeps the lock through an outage of half the TTL. Zero means DefaultLockTTL.
+	// TTL is how long the lock outlives a holder that has crashed. It must be at least MinTTL; zero
+	// means DefaultLockTTL. A live holder keeps the lock through an outage of half the TTL.
 	TTL time.Duration
 	// Wait limits the wait for the lock. Zero means no limit, and a negative value does not wait. In
-	// an outage, the last attempt may take 2 s more, and withdrawing that attempt may take another 2
-	// s.
+	// an outage, Lock may return later: the last attempt may take 2 s more, and withdrawing that
+	// attempt may take another 2 s.
 	Wait time.Duration
 	// OnError receives the transient errors after which the wait continues. The default logs at most
 	// one error every ten seconds: see Options.Logger.
@@ -146,9 +146,12 @@ func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Loc
 }
 
 // withdraw releases a lock that may have been acquired, but will not be returned to the caller. If
-// unresolved is not empty, it is the request ID of a put that could still arrive after the release,
-// so withdraw fences that put. A first release runs concurrently with the fence, because a slow
-// link leaves no time for a release afterwards. If the cluster does not answer, the key expires.
+// the cluster does not answer, the key expires.
+//
+// unresolved is empty, or the request ID of a put whose outcome is unknown. That put could arrive
+// after the release, so withdraw fences it, and then releases the lock unless the fence has stopped
+// the put. It also sends a release concurrently with the fence, because a slow link leaves no time
+// for two requests in a row.
 func (l *Lock) withdraw(ctx context.Context, unresolved string) {
 	var firstRelease sync.WaitGroup
 	defer firstRelease.Wait()

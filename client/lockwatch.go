@@ -61,7 +61,8 @@ func (w *lockWatch) guard(parent context.Context, l *Lock) (held context.Context
 		switch {
 		case err == nil:
 			cancel(fmt.Errorf("%w: its key has expired, or was deleted or overwritten", ErrLockLost))
-		case w.client.pool.isAllForeign(): // a stray node must not end a healthy lock
+		// One stray node of another cluster must not end the lock, so all endpoints must agree.
+		case w.client.pool.isAllForeign():
 			cancel(fmt.Errorf("%w: %w", ErrLockLost, err))
 		}
 	})
@@ -100,9 +101,9 @@ func (w *lockWatch) awaitLoss(ctx context.Context, l *Lock) error {
 	}
 }
 
-// await returns nil when the key is gone, or no longer has the value own. A waiter passes "" as
-// own. seen holds the node at which the key was last seen, and the op of that moment if it is
-// known.
+// await waits until the lock's key is gone or, for a holder, no longer has the holder's value, and
+// then returns nil. A holder passes that value as own, and a waiter passes "". seen has the node at
+// which the key was last seen, and the op of that moment if it is known.
 func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report func(error)) error {
 	for backoff := minBackoff; !w.listen(ctx, seen, own); backoff = min(2*backoff, maxBackoff) {
 		backOff(ctx, 0, backoff)
@@ -117,7 +118,8 @@ func (w *lockWatch) await(ctx context.Context, seen Meta, own string, report fun
 		if err != nil || own != "" && string(v.Value) != own {
 			return err
 		}
-		// If a proxy drops Drystone-Op, a watch from op 0 would replay the key's earlier holders.
+		// v.Op is 0 if a proxy drops the Drystone-Op header. Keep the earlier op then, because a watch
+		// from op 0 would replay the key's earlier holders.
 		seen = Meta{Endpoint: v.Endpoint, Op: max(seen.Op, v.Op)}
 	}
 	return nil
@@ -156,7 +158,7 @@ func (w *lockWatch) listen(ctx context.Context, seen Meta, own string) (gone boo
 	case refused.Status == http.StatusBadRequest && refused.Code != CodeNotDrystone:
 		w.legacy = true
 	default:
-		// The backoff is for watches only: renewals and releases must still reach that node.
+		// Back off here, and not in the pool, because renewals and releases must still reach that node.
 		w.client.pool.leave(seen.Endpoint, 0)
 		backOff(ctx, refused.retryAfter, minBackoff)
 	}

@@ -16,8 +16,8 @@ const freeSince = 11
 
 // explainOlderRelease rewrites the error of a node whose release lacks unique jobs, the field
 // "free" or job groups. The error becomes needs_upgrade, which an upgraded node of the same cluster
-// would return. The old node's own advice is to send the body as a raw value, which would push a
-// plain job. An error with an unknown outcome has another code, and is left unchanged.
+// would return. The original error is misleading: it advises sending the body as a raw value, which
+// would push a job without these options. An error with an unknown outcome is left unchanged.
 func explainOlderRelease(k *call, e *Error) {
 	if e.Refused || e.Outcome != OutcomeNotApplied {
 		return
@@ -71,8 +71,8 @@ var groupStepFields = map[string][]string{
 	"group": {"push", "cancel"}, "group_concurrency": {"push"},
 }
 
-// uniqueStepFields maps each field of a transaction step that uniqueSince or freeSince added to the
-// operations that accept it.
+// uniqueStepFields has the fields of transaction steps that are new in cluster version uniqueSince
+// or freeSince. It maps each field to the operations that accept it.
 var uniqueStepFields = map[string][]string{
 	"unique": {"push", "cancel", "job"}, "keep_ms": {"push"}, "order": {"dead"}, "free": {"cancel"},
 }
@@ -84,9 +84,9 @@ func refusedField(detail string) string {
 	return field
 }
 
-// refusesStep reports whether the detail of an unknown_field error names one of stepFields,
-// although txn uses that field only in operations that accept it. The cause is then an older node,
-// and not a mistake in the transaction.
+// refusesStep reports whether an unknown_field error comes from an older node, and not from a
+// mistake in the transaction txn. That is so if the error's detail names one of stepFields, and txn
+// uses that field only in operations that accept it.
 func refusesStep(txn []byte, detail string, stepFields map[string][]string) bool {
 	field := refusedField(detail)
 	var t Txn

@@ -40,7 +40,7 @@ func retry(ctx context.Context, report func(error), call func(WriteOptions) erro
 	}
 }
 
-// minCallTimeout gives each of three nodes its shortestShare.
+// minCallTimeout is long enough for a call to try three nodes, each for shortestShare.
 const minCallTimeout = 3 * shortestShare
 
 // retryWithin is like retry, but gives each call a timeout. The call then moves on from a hung node

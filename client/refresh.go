@@ -102,10 +102,10 @@ func (p *pool) firstExcept(list []*endpoint) *endpoint {
 	return nil
 }
 
-// rediscover looks for new endpoints after a round in which all have failed. It asks the nodes that
-// reported themselves unavailable, because a node that stops or was removed can still name the
-// members. An endpoint that gave no answer is asked before its next attempt anyway. rediscover
-// reports whether it has asked a node.
+// rediscover looks for new endpoints after a round in which all known endpoints have failed, and
+// reports whether it has asked a node. It asks the nodes that reported themselves unavailable,
+// because a node that is stopping or was removed can still list the members. It skips the endpoints
+// that gave no answer, because their next attempt begins with a status request anyway.
 func (c *Client) rediscover(ctx context.Context, r *rotation) (asked bool) {
 	for _, e := range r.unavailable {
 		if !c.pool.mayRediscover(e) {

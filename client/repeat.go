@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// A run's unique name is kept for minRunKeep plus keptPeriods periods after the run's time. That
-	// is because a host whose clock is half an hour slow pushes the run that late, and because a test
-	// moves the store's clock by whole periods.
+	// A run's unique name is kept after the run's time, for minRunKeep plus keptPeriods times the
+	// schedule's period, so that a late push of the run is a duplicate. minRunKeep allows for a host
+	// whose clock is half an hour slow. keptPeriods allows for a test that moves the store's clock by
+	// whole periods.
 	minRunKeep  = time.Hour
 	keptPeriods = 10
 
@@ -54,7 +55,7 @@ func (c *Client) Repeat(
 	if s == nil || do == nil {
 		return invalidOptions("Repeat needs a schedule and a function.")
 	}
-	o.UntilEmpty = false // a cancelled run leaves the stack empty
+	o.UntilEmpty = false // the stack is empty after a run is cancelled, but the series goes on
 	w, err := c.newWorker([]string{stack}, decodeFor(do), o)
 	if err != nil {
 		return err
@@ -97,7 +98,7 @@ func (s *series) follow(ctx context.Context, due time.Time) {
 			continue
 		}
 		if !now.Before(due) && now.Sub(due) < pushGrace {
-			s.push(ctx, due) // it may have been refused or deleted until just now
+			s.push(ctx, due) // the earlier push may have been refused, or its job deleted
 			now = due        // a timer that is a little late skips no run
 		}
 		due = s.pushNext(ctx, now)
@@ -124,7 +125,8 @@ func (s *series) pushNext(ctx context.Context, now time.Time) time.Time {
 // run after now, because the names of older runs may have expired.
 func (s *series) pushSuccessor(ctx context.Context, job *Job) {
 	var after time.Time
-	// While pushes fail, follow retries them, and the runs must not wait: they may free the quota.
+	// While pushes fail, series.follow retries them. A run must not wait for a push then, because
+	// finishing the run may free the quota that the push needs.
 	if s.isFailing.Load() || json.Unmarshal(job.Value, &after) != nil {
 		return
 	}
@@ -132,7 +134,8 @@ func (s *series) pushSuccessor(ctx context.Context, job *Job) {
 	defer cancel()
 	if now := s.now(); !now.Before(after) {
 		s.pushNext(ctx, now)
-	} else if due, _ := nextTime(s.schedule, after); !due.IsZero() { // the value must not end a series
+	} else if due, _ := nextTime(s.schedule, after); !due.IsZero() {
+		// Unlike pushNext, this branch never ends the series, whatever time the job's value has.
 		s.push(ctx, due)
 	}
 }

@@ -31,7 +31,9 @@ func (c *Client) RequeueAll(ctx context.Context, stack string, o RequeueOptions)
 	wanted := cmp.Or(o.Count, math.MaxUint64) - all.Moved
 	switch {
 	case all.Left > 0:
-	case all.Replayed && (o.Key != "" || o.Seq != 0): // the dead letters may be new ones
+	// This call is a retry. The remaining dead letters may have failed after the first call, so only
+	// count them.
+	case all.Replayed && (o.Key != "" || o.Seq != 0):
 		all.Left = min(dead, wanted)
 		return all, nil
 	case dead > all.Moved: // a cluster before version 7 does not report what is left

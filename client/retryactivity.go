@@ -12,11 +12,11 @@ import (
 // to probes. The attempt's goroutines write it, and the retry loop reads it.
 type activity struct {
 	began       time.Time
-	last        atomic.Int64 // the time.Duration from began to the latest sign
+	last        atomic.Int64 // the time.Duration from began to the latest sign of life
 	connected   atomic.Int64 // the time.Duration from began until net/http had a connection
 	connections atomic.Int32 // connections on which the request may have been sent
 	socket      atomic.Pointer[net.Conn]
-	unread      atomic.Int64 // bytes left of the request, and then of the response
+	unread      atomic.Int64 // unread bytes of the request's body, and later of the response's
 
 	onResponse chan<- struct{} // wakes the retry loop; may be nil
 	responding atomic.Bool     // a successful response has begun; header and length are valid
@@ -69,8 +69,8 @@ func (a *activity) moved(n int) {
 	}
 }
 
-// bytesLeft returns how much of the current transfer has not reached its receiver. The socket's
-// buffer can hold several seconds of an upload.
+// bytesLeft returns how many bytes of the current transfer have not reached their receiver. For an
+// upload it includes the socket's send queue, which can hold several seconds of data.
 func (a *activity) bytesLeft() int64 {
 	if socket := a.socket.Load(); socket != nil && !a.responding.Load() {
 		return a.unread.Load() + unacknowledgedBytes(*socket)

@@ -8,7 +8,7 @@ import (
 // failure is the latest error of a call at one endpoint.
 type failure struct {
 	err      *Error
-	outdated bool // a node has sent err, and has not responded to a later attempt
+	outdated bool // err is a node's answer or an unknown outcome, and a later attempt got no response
 }
 
 // urgency orders the causes of a failed call: the highest must be fixed first.
@@ -28,9 +28,9 @@ const (
 	urgencyQuarantined
 	urgencyOutdated
 	urgencyRefused
-	urgencyNoLeader // the repair of a single node needs a majority
-	urgencyNoSpace  // full disks can be why there is no leader
-	urgencyDecided  // the cluster has a leader, so a node that reports none is only cut off
+	urgencyNoLeader // outranks one node's fault, whose repair needs a majority
+	urgencyNoSpace  // outranks a missing leader, which full disks can cause
+	urgencyDecided  // the error proves that there is a leader, so no_leader is one node's fault
 )
 
 var urgencyOfCode = map[string]urgency{
@@ -64,7 +64,8 @@ func (f failure) urgency() urgency {
 // failures has one failure for each endpoint that a call has tried.
 type failures []failure
 
-// add records an error. A node's answer, or an unknown outcome, is not replaced by later silence.
+// add records err as the latest failure at its endpoint. But if err got no response, it does not
+// replace a node's earlier answer or an unknown outcome, and only marks that failure as outdated.
 func (fs *failures) add(err *Error) {
 	i := slices.IndexFunc(*fs, func(f failure) bool { return f.err.source == err.source })
 	if i < 0 {

@@ -8,16 +8,17 @@ import (
 	"time"
 )
 
-// pendingCopy is a copy of a write that got no final answer, such as the loser of a hedge. Only the
-// stored reply keeps the cluster from executing it, so Forget must wait until the copy has expired.
+// pendingCopy is a copy of a write that got no final answer, such as the loser of a hedge. If the
+// copy arrives late, only the write's stored reply keeps the cluster from executing it. So Forget,
+// which removes that reply, must wait until the copy has expired.
 type pendingCopy struct {
 	key       string
 	endpoint  *endpoint
 	lifetime  time.Duration // how long it can be applied after it arrives at the node
 	sentAt    time.Time
 	addedAt   time.Time
-	wasAsked  bool // Forget has already requested its node's status
-	mayBeHeld bool // its node did not answer that request, and may not have read the copy yet
+	wasAsked  bool // Forget has already requested the status of the copy's node
+	mayBeHeld bool // the last status request got no answer, so the node may not have read the copy
 }
 
 const (
@@ -41,7 +42,8 @@ func (p *pendingCopies) add(a *attempt) {
 		return
 	}
 	key := a.call.key
-	if a.call.isFence { // a late fence would block the key after Forget
+	// Track a fence under the key of its target, which it would block if it arrived after Forget.
+	if a.call.isFence {
 		key, _ = ParseKey(a.call.id)
 	}
 	if key == "" {
@@ -98,15 +100,16 @@ func (p *pendingCopies) remove(expired []*pendingCopy) {
 	p.all = slices.DeleteFunc(p.all, func(x *pendingCopy) bool { return slices.Contains(expired, x) })
 }
 
-// outwaitCopies waits until no copy of the request id that this client has sent can still be
-// applied. It returns an error if a copy's node does not respond, or if ctx ends too soon.
+// outwaitCopies waits until every copy that this client has sent of the request id has expired, and
+// so can no longer be applied. It returns an error if a copy's node does not respond, or if ctx
+// ends too soon.
 func (c *Client) outwaitCopies(ctx context.Context, id string) *Error {
 	key, _ := ParseKey(id)
 	found, until := c.pendingCopies.find(key)
 	retention := c.Retention()
 	for _, x := range found {
 		if retention > 0 && time.Since(x.addedAt) > x.lifetime+retention {
-			continue // its reply has expired anyway, and its node may never return
+			continue // the stored reply has expired anyway, and the copy's node may never return
 		}
 		askedAt := time.Now()
 		_, err := c.identify(ctx, x.endpoint, c.timeout)

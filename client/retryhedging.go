@@ -8,10 +8,10 @@ import (
 )
 
 // hedgeBudget is a token bucket that limits hedges, which are further copies of a request that is
-// still open. Only useless hedges drain it. Every copy of a write goes through the log, so hedges
-// without a budget would keep a cluster overloaded after the cause has ended. The bucket is small,
-// because a cluster has many clients: after three useless hedges, the client earns one for every
-// ten answered calls.
+// still open. Every copy of a write goes through the log, so hedges without a budget would keep a
+// cluster overloaded after the cause has ended. Only useless hedges, which brought no final answer,
+// cost tokens. The bucket is small, because a cluster has many clients: three useless hedges empty
+// it, and ten answered calls earn one more hedge.
 type hedgeBudget struct{ spent atomic.Int32 }
 
 const (
@@ -93,8 +93,9 @@ type transferSample struct {
 	bytesLeft int64
 }
 
-// checkTransfer marks an attempt as overdue, unless its transfer finishes in time at the rate since
-// the last check. The first check only takes a sample.
+// checkTransfer measures an attempt's transfer rate since the last check. It marks the attempt as
+// overdue if the transfer would not finish in time at that rate. The first check only takes a
+// sample.
 func (l *retryLoop) checkTransfer(a *attempt, now time.Time) {
 	before := a.sample
 	a.sample = transferSample{now, a.bytesLeft()}

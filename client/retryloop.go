@@ -38,15 +38,15 @@ type retryLoop struct {
 	rotation  rotation
 	backoff   time.Duration
 	notBefore time.Time // the end of a backoff, or of the time for connecting
-	allBusy   *Error    // the call's error if a round has ended before any attempt
-	connected *attempt  // its endpoint gets the request next; may be nil
-	reconnect *endpoint // had no idle connection for the request; may be nil
+	allBusy   *Error    // the call's error if Retry-After delays prevented every attempt
+	connected *attempt  // has connected, so its endpoint gets the request next; may be nil
+	reconnect *endpoint // to connect to next, because it had no idle connection; may be nil
 
 	open       []*attempt // oldest first
 	results    chan *attempt
 	responding chan struct{} // see activity.onResponse
 	goroutines sync.WaitGroup
-	panicked   atomic.Pointer[any] // the first panic of those goroutines
+	panicked   atomic.Pointer[any] // the first panic in one of the loop's goroutines
 
 	slowestRefusal time.Duration // see refusalTime
 	hedges         int32         // the ended hedges that count against the budget
@@ -103,7 +103,8 @@ func (l *retryLoop) run() {
 		next := l.nextAttemptAt()
 		receiving := slices.IndexFunc(l.open, (*attempt).isReceiving)
 		switch {
-		case l.stopped && receiving >= 0: // the call has succeeded, whatever another node has answered
+		// A successful response is arriving, and it overrides another node's error.
+		case l.stopped && receiving >= 0:
 			l.await(l.open[receiving].silentAt())
 		case l.stopped && (l.openRequests() == 0 || !now.Before(l.awaitUntil)):
 			return
@@ -147,8 +148,8 @@ func (l *retryLoop) keepOnlyResponses() {
 	}
 }
 
-// start runs the rest of an attempt, on a goroutine unless it is inline. The loop handles the
-// attempt when do has returned.
+// start runs do, the work of attempt a, on a new goroutine, or on this one if a.isInline is set.
+// The loop handles the attempt's result when do has returned.
 func (l *retryLoop) start(a *attempt, do func(context.Context)) {
 	if a.isInline {
 		do(l.ctx)
@@ -194,7 +195,7 @@ func (l *retryLoop) drain() {
 	for range l.open {
 		<-l.results
 	}
-	for _, a := range slices.Clone(l.open) { // oldest first, whichever has ended first
+	for _, a := range slices.Clone(l.open) { // in the order in which they began, not ended
 		l.handle(a)
 	}
 }

@@ -24,15 +24,17 @@ import "time"
 // attemptPlan has the time limits of an attempt.
 type attemptPlan struct {
 	wait      time.Duration // how long the request asks the node to block
-	timeout   time.Duration // after the wait, until the attempt fails
-	silence   time.Duration // after the wait or a sign of life, until the attempt is silent
+	timeout   time.Duration // how long the attempt may last, in addition to wait
+	silence   time.Duration // how long it may show no sign of life, once wait is over
 	roundTrip time.Duration // the round trip to the node; the node's timeout is that much shorter
 
 	checkAt    time.Time     // see retryLoop.checkTransfer
 	checkEvery time.Duration // 0: the attempt is never overdue
 
-	awaitsRefusal bool // cancelling it would turn the node's refusal into an unknown outcome
-	isInline      bool // it runs on the caller's goroutine, and no other attempt beside it
+	// awaitsRefusal keeps the attempt open at a node without a leader, until that node refuses it.
+	// Cancelling the attempt would leave its outcome unknown.
+	awaitsRefusal bool
+	isInline      bool // the attempt runs on the caller's goroutine, with no other attempt open
 }
 
 // unlimited is a duration that no call reaches.
@@ -45,21 +47,23 @@ const (
 	// shortestAttempt is the minimum time needed for another attempt after a node has refused the
 	// call. An attempt that is cut short would turn that known outcome into an unknown one.
 	shortestAttempt = 100 * time.Millisecond
-	// probeRoundTrips is the minimum attemptPlan.silence of a probed attempt, in round trips to its
-	// node. A probe has half of that time, and may need a new connection with TLS.
+	// probeRoundTrips is the minimum attemptPlan.silence of an attempt that may be probed, in round
+	// trips to its node. The probe gets only half of that time, and may have to open a TLS connection
+	// first.
 	probeRoundTrips = 8
 )
 
-// fairShare returns how long one of n endpoints may be silent. One that hangs must leave time for
-// those that answer. A single endpoint counts as two, because there may be several nodes behind it.
+// fairShare returns how long one of n endpoints may be silent, given the time left for the call. An
+// endpoint that hangs must leave time for the others. A single endpoint counts as two, because
+// there may be several nodes behind it.
 func fairShare(left time.Duration, n int) time.Duration {
 	n = max(n, 2)
 	return max(left/time.Duration(n), min(shortestShare, left/2), min(shortestAttempt, left))
 }
 
-// mayHedge reports whether a call may be open at two nodes at once. A membership change may not,
-// because its key only names the request. Nor may an operation that is called by name, because the
-// client cannot tell whether it blocks.
+// mayHedge reports whether a call may be open at two nodes at once. A membership change must not
+// be, because its key only names the request, and does not deduplicate it. Nor may an operation of
+// a Caller, because the client cannot tell whether it blocks.
 func (k *call) mayHedge() bool {
 	if k.byName {
 		return false
@@ -93,7 +97,8 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 	if !k.known.IsZero() {
 		left = min(left, time.Until(k.known))
 	}
-	if k.longPoll.wait > 0 && l.openRequests() == 0 { // an open request has used up the wait
+	// Only the first open request waits: it has used up the wait before a hedge begins.
+	if k.longPoll.wait > 0 && l.openRequests() == 0 {
 		p.wait = k.longPoll.waitFor(left, c.timeout)
 		left -= p.wait
 	}
@@ -106,7 +111,7 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 	p.timeout = left
 	switch {
 	case k.waits || !k.repeatable():
-	case p.isInline: // a node in this process does not hang by itself
+	case p.isInline: // An in-process node does not hang by itself, so a timeout is enough.
 		p.timeout = share
 	case k.mayHedge():
 		p.silence = silence
@@ -116,7 +121,9 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 		p.checkAt = time.Now().Add(p.wait + overdue - p.checkEvery)
 	case k.isLarge():
 		p.silence = silence
-	default: // the node may answer probes while this connection is dead
+	// The attempt needs a timeout of its own, because the node may answer probes while this connection
+	// is dead.
+	default:
 		p.silence = silence
 		p.timeout = max(share, left/5*3, min(left, l.minAttempt()))
 		p.awaitsRefusal = k.write
@@ -129,9 +136,9 @@ func (l *retryLoop) planRequest(e *endpoint) attemptPlan {
 	return p
 }
 
-// refusalTime estimates how long a further attempt would take to be refused, from the refused
-// attempt a. It leaves out the time for which the node held the request on purpose, because a
-// shorter timeout shortens that time.
+// refusalTime estimates how long a node would take to refuse a further attempt, from the duration
+// of the refused attempt a. It leaves out the time for which the node held the request on purpose,
+// because the node holds a request with a shorter timeout for less time.
 func refusalTime(a *attempt) time.Duration {
 	took := time.Since(a.began)
 	held := a.wait + nodeTimeout(a.timeout-a.roundTrip)

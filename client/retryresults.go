@@ -28,7 +28,7 @@ func (l *retryLoop) handle(a *attempt) {
 	}
 	l.client.pendingCopies.add(a)
 	if a.err != nil && l.caller.Err() != nil {
-		<-l.ctx.Done() // the connection may have noticed the cancellation first
+		<-l.ctx.Done() // the attempt may have noticed the caller's cancellation before l.ctx did
 	}
 	switch {
 	case l.hasSucceeded():
@@ -62,7 +62,9 @@ func (l *retryLoop) record(a *attempt) {
 	}
 	c.pool.attribute(err, a.endpoint)
 	ctx := l.ctx
-	if a.isLeft { // the attempt had failed before the end of the call cut it short
+	// The loop had already moved on from this attempt, so do not blame its error on the end of the
+	// call.
+	if a.isLeft {
 		ctx = context.Background()
 	}
 	l.history.note(ctx, err)
@@ -75,8 +77,9 @@ func (l *retryLoop) record(a *attempt) {
 	if a.sends && err.Status != 0 {
 		l.slowestRefusal = max(l.slowestRefusal, refusalTime(a))
 	}
-	// A node that is cut off holds a request, and then fails it. Behind a load balancer, only a new
-	// connection leads to another node.
+	// A node that is cut off holds a request for a while, and then fails it. So drop the idle
+	// connections after a late failure: behind a load balancer, only a new connection can lead to
+	// another node.
 	held := time.Since(a.began) - a.wait
 	isUnavailable := err.Status >= http.StatusBadGateway && err.Status <= http.StatusGatewayTimeout
 	hasFailedLate := isUnavailable && held >= min(longSilence, a.timeout/2)
@@ -120,9 +123,9 @@ func (l *retryLoop) handleFailure(a *attempt) {
 	l.rotation.failed(a.endpoint, err)
 }
 
-// keepWaiting prepares the immediate retry of an operation that has blocked, for as long as its
-// caller waits. Each attempt may leave an entry in the log, so further attempts ask the node for a
-// long wait.
+// keepWaiting prepares the immediate retry of an operation that has blocked at its node. Such
+// retries go on for as long as the caller waits. Each attempt may leave an entry in the log, so
+// further attempts ask the node for a long wait.
 func (l *retryLoop) keepWaiting() {
 	c, k := l.client, l.call
 	hadWaited := k.waits
@@ -143,8 +146,8 @@ func (l *retryLoop) keepWaiting() {
 }
 
 // stopAfter ends the call with the error of attempt a. A write counts as not applied only if all
-// its attempts are refused. So the loop still waits for an open attempt, until that has run twice
-// as long as a did.
+// its attempts are refused. So if another attempt is still open, the loop waits for its answer,
+// until it has run twice as long as a did.
 func (l *retryLoop) stopAfter(a *attempt) {
 	l.decisive = cmp.Or(l.decisive, a)
 	if holdsForAllAttempts(l.call, a.err) {

@@ -85,8 +85,9 @@ func (l *retryLoop) markLeft() {
 	}
 }
 
-// hasTimeForAttempt reports whether another attempt can learn its outcome in the time that is left.
-// A call without any answer tries until its end, because it has nothing to lose.
+// hasTimeForAttempt reports whether enough time is left for another attempt to get its answer. A
+// call that has no refusal and no open request keeps trying until its deadline, because an attempt
+// that is cut short cannot spoil a known outcome.
 func (l *retryLoop) hasTimeForAttempt() bool {
 	if l.call.forgotten() {
 		return false
@@ -127,16 +128,19 @@ func (l *retryLoop) mustConnect(e *endpoint) bool {
 	case !pool.isMember(e):
 		return true
 	case l.openRequests() > 0 && l.needsProbes():
-		// If the link is only congested, the earlier probe of the silent node is answered first.
+		// Before a costly resend, wait for e to answer a status request. If the link is only congested,
+		// the earlier probe of the silent node is answered first, and the resend is avoided.
 		return true
 	}
-	// A large request, or one without a budget for hedges, is hedged late or never while its node
-	// answers probes. So check a connection that has been idle before relying on it.
+	// While its node answers probes, a request is hedged late or never if it is large or the budget
+	// for hedges is empty. A dead connection would stall such a request, so first check a connection
+	// that has been idle.
 	staysAtNode := l.call.isLarge() || !l.canAffordHedge()
 	return staysAtNode && time.Since(pool.answeredAt(e)) >= time.Second
 }
 
-// endRound backs off after all endpoints were tried. wait is as rotation.next returns it.
+// endRound backs off after all endpoints were tried. wait is the time until the next round may
+// begin, or negative if no endpoint is left.
 func (l *retryLoop) endRound(wait time.Duration) {
 	if l.client.rediscover(l.ctx, &l.rotation) {
 		return
@@ -157,7 +161,8 @@ func (l *retryLoop) endRound(wait time.Duration) {
 	l.rotation.again()
 }
 
-// connect begins an attempt that connects to an endpoint. mayDial is passed on to the request.
+// connect begins an attempt that only connects to an endpoint. If mayDial is true, the request that
+// follows may open a connection of its own.
 func (l *retryLoop) connect(e *endpoint, mayDial bool) {
 	c := l.client
 	a := newAttempt(l.call, e.url, e, c.planConnect(e, timeLeft(l.ctx)))

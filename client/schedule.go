@@ -62,8 +62,8 @@ func (d daily) Next(after time.Time) time.Time {
 	}
 }
 
-// resolve returns the instant at which the zone's clocks show the date and time of reading, which
-// is given as if in UTC. time.Date is not used, because its choice at a clock change is
+// resolve returns the instant at which the zone's clocks show reading, a local date and time that
+// is stored as if it were UTC. It does not use time.Date, whose result at a clock change is
 // unspecified, and may be on another day.
 func (d daily) resolve(reading time.Time) time.Time {
 	byOldOffset := reading.Add(-d.offset(reading.AddDate(0, 0, -1)))
@@ -103,13 +103,14 @@ func nextTime(s Schedule, after time.Time) (time.Time, error) {
 		return time.Time{}, invalidOptions(fmt.Sprintf("The schedule does not advance: its next time "+
 			"after %v is %v.", after, next))
 	case !isFixed(s, next) && !isFixed(s, s.Next(next).UTC()):
-		// Two consecutive times must fail isFixed, because one time of a cron schedule can fail it when
-		// the clocks change.
+		// Reject the schedule only if two consecutive times are not fixed. A single time of a valid cron
+		// schedule can fail isFixed when the clocks change.
 		return time.Time{}, invalidOptions("The schedule depends on when it is asked, as cron's " +
 			"@every does, so each host would enqueue its own runs. Use client.Every.")
 	}
 	return next, nil
 }
 
-// isFixed reports whether s.Next also returns t when it is called with the instant just before t.
+// isFixed reports whether the time t of a schedule is independent of when the schedule is asked. It
+// checks that s.Next also returns t for the instant just before t.
 func isFixed(s Schedule, t time.Time) bool { return s.Next(t.Add(-time.Nanosecond)).Equal(t) }

@@ -8,9 +8,9 @@ import (
 	"reflect"
 )
 
-// checkStrings returns an error if the value in contains a string that is not valid UTF-8. text is
-// the JSON encoding of in. Package json replaces invalid bytes by U+FFFD, so different strings
-// would become equal.
+// checkStrings returns an error if its argument in has a string that is not valid UTF-8. Package
+// json replaces invalid bytes by U+FFFD, so different strings would become equal. text is the
+// argument's JSON encoding.
 func checkStrings(text []byte, in any) error {
 	if !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil
@@ -35,7 +35,7 @@ func brokenString(v reflect.Value) (s string) {
 		case json.Marshaler:
 			return ""
 		case encoding.TextMarshaler:
-			text, _ := own.MarshalText() // it has just succeeded
+			text, _ := own.MarshalText() // cannot fail: it succeeded when v was encoded
 			v = reflect.ValueOf(string(text))
 		}
 	}

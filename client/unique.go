@@ -83,7 +83,7 @@ const (
 	JobDelayed  JobState = "delayed"
 	JobDone     JobState = "done" // the job of a kept name was acknowledged
 	JobDead     JobState = "dead"
-	JobRemoved  JobState = "removed" // the name is kept, and its job has left in another way
+	JobRemoved  JobState = "removed" // the name is kept; its job left without being done or dead
 )
 
 // JobStatus is the result of GetJob.

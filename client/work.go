@@ -40,8 +40,9 @@ type WorkOptions struct {
 	// Concurrency is how many jobs run at once; the default is 1. On a slow link, the worker reserves
 	// that many jobs in several requests, so that each job arrives well within its lease.
 	Concurrency int
-	// Lease is how long a job stays reserved after its worker has crashed, at least MinTTL. It is
-	// renewed while the job runs. A running job keeps its lease through an outage of half the lease.
+	// Lease is how long a job stays reserved after its worker has crashed. It must be at least MinTTL.
+	// The lease is renewed while the job runs, and a running job keeps it through an outage of half
+	// the lease.
 	Lease time.Duration
 	// Backoff and MaxBackoff delay a failed job as in ReserveOptions. A negative Backoff means none.
 	// The default of MaxBackoff is at least Backoff.
@@ -139,7 +140,7 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
 	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
 	if o.Worker == "" {
-		host, _ := os.Hostname() // without a host, the PID still helps
+		host, _ := os.Hostname() // if this fails, the PID alone still helps
 		o.Worker = fmt.Sprintf("%s:%d", host, os.Getpid())
 	}
 	switch {

@@ -17,7 +17,8 @@ const overrunNotice = 250 * time.Millisecond
 // watchOverrun reports a job that runs past its timeout, unless stop is called first.
 func (w *worker) watchOverrun(j *Job) (stop func()) {
 	reported := make(chan struct{})
-	timer := time.AfterFunc(max(w.JobTimeout, w.JobTimeout+overrunNotice), func() { // may overflow
+	// max guards against an overflow of the sum.
+	timer := time.AfterFunc(max(w.JobTimeout, w.JobTimeout+overrunNotice), func() {
 		defer close(reported)
 		w.reportJob(j, fmt.Errorf("%v still runs after its timeout of %v, and keeps lease %d "+
 			"until it ends", j, w.JobTimeout, j.Lease))
@@ -92,7 +93,8 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 	held, stop := j.keeper.keep(ctx)
 	defer stop()
 	var failure *JobError
-	defer func() { // while the lease is still renewed, so that no retry overtakes the report
+	// Report while the lease is still renewed, so that the job's retry cannot begin before the report.
+	defer func() {
 		if failure != nil {
 			w.reportJob(j, failure)
 		}
@@ -134,7 +136,8 @@ func (w *worker) runJob(ctx context.Context, item ReservedItem, sent time.Time) 
 		}
 	}()
 	err = w.do(held, j)
-	// The Unwrap, Is or As method of a nil pointer may panic. Call them here, where that is recovered.
+	// If err is a nil pointer, its Unwrap, Is or As method may panic. Call them here first, where the
+	// deferred function above recovers from a panic.
 	if !errors.Is(err, ErrStopWorker) {
 		_ = errors.Is(err, ErrReturnJob)
 		_, _ = errors.AsType[*retryError](err)

@@ -17,11 +17,12 @@ import (
 // a reply, the reserved jobs would become dead letters without having run.
 
 const (
-	// refillBytes is the cost up to which a node executes a transaction at the first attempt. A
-	// larger one takes a second commit, and its acknowledgements may have to wait for memory.
+	// refillBytes bounds the size of a refill. A node executes a transaction up to this cost in bytes
+	// at the first attempt. A larger one takes a second commit, and its acknowledgements may have to
+	// wait for memory.
 	refillBytes = 32 << 10
-	// refillOverhead is a little more than the cost of one worker slot in a refill, without names and
-	// values.
+	// refillOverhead is a little more than the bytes that each worker slot adds to a refill, apart
+	// from names and values.
 	refillOverhead = 128
 	// maxRefills is how many refills a batch of results may have.
 	maxRefills = 32
@@ -63,10 +64,10 @@ func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others [
 	return slices.Collect(slices.Chunk(acks, size)), others
 }
 
-// startRefills sends each refill in a goroutine of the WaitGroup. It returns a function that waits
-// for them, but only for as long as a reply should take. If that time passes, as when the jobs have
-// become larger, it turns refills off. Later results must not wait for slow refills, because their
-// leases are no longer renewed.
+// startRefills sends each refill in a goroutine of group. It returns a function that waits for the
+// refills, but only for as long as a reply should take. If they take longer, as when the jobs have
+// become larger, that function turns refills off. The wait is limited because it holds up later
+// results, whose leases are no longer renewed.
 func (w *worker) startRefills(
 	ctx context.Context, group *sync.WaitGroup, refills [][]jobResult,
 ) (wait func()) {
@@ -115,9 +116,10 @@ func (w *worker) returnJobs(ctx context.Context, items []ReservedItem) {
 	w.sendBatch(ctx, batch)
 }
 
-// acknowledge sends a refill, and returns its jobs, or the error of the acknowledgements. If the
-// refill fails or is slow, the cause may be its reserve, so acknowledge also sends the
-// acknowledgements in a request of their own. At most one of the two requests is applied.
+// acknowledge sends acks in a refill. It returns the newly reserved jobs, or the error of the
+// acknowledgements. If the refill fails or is slow, its reserve step may be the cause, so
+// acknowledge also sends the acknowledgements in a request of their own. At most one of the two
+// requests is applied.
 func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	ctx, onConfirmed := context.WithCancel(ctx)
 	defer onConfirmed()
@@ -144,8 +146,9 @@ func (w *worker) acknowledge(ctx context.Context, acks []jobResult) ([]ReservedI
 }
 
 // scheduleFallback runs send in a new goroutine once a refill is slow: by default after 2.5 s, and
-// with a lease of 1 s after 250 ms. When the worker stops, send gets at least half of the
-// cleanupTimeout. The caller must call stop, which returns false if send has started.
+// with a lease of 1 s after 250 ms. If the worker stops, send starts within half of cleanupTimeout,
+// so that it has the other half to finish. The caller must call stop, which returns false if send
+// has started.
 func (w *worker) scheduleFallback(send func()) (stop func() bool) {
 	waiting, endWait := context.WithTimeout(context.Background(), 2*w.fetchLimit.budget)
 	ignoreStop := context.AfterFunc(w.taking, func() { time.AfterFunc(cleanupTimeout/2, endWait) })
@@ -157,10 +160,10 @@ func (w *worker) scheduleFallback(send func()) (stop func() bool) {
 	}
 }
 
-// sendRefill sends a refill, and returns the jobs that it has reserved. A stopping worker waits for
-// these jobs as long as it waits for any result to be confirmed, so that it can return them
-// uncounted. A reply that arrived too slowly is not fetched again if the worker is stopping, or if
-// abandonsSlowReply gives it up.
+// sendRefill sends a refill, and returns the jobs that it has reserved. It keeps retrying while the
+// worker stops, as for any other result, so that the worker can return those jobs uncounted. But it
+// does not fetch a reply again that arrived too slowly, if the worker is stopping or
+// abandonsSlowReply gives the reply up.
 func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedItem, error) {
 	var reply refillReply
 	var transfer time.Duration
@@ -169,7 +172,7 @@ func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedIt
 	send := func(ctx context.Context, o WriteOptions) error {
 		_, err := w.client.write(ctx, k, o, &reply)
 		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
-			return nil // the reply's status has confirmed the acknowledgements
+			return nil // the reply began with status 200, so the acknowledgements were applied
 		}
 		return err
 	}
