@@ -1,6 +1,7 @@
 package api
 
-// bootBits is how many low bits of a boot number count a node's data directories and starts.
+// bootBits is the number of low bits in a boot number, which count a node's data directories and
+// starts. The bits above them identify a restored cluster; see FirstBoot.
 const bootBits = 46
 
 // FirstBoot returns the number from which the nodes of a cluster count their boots. It is 0 unless

@@ -18,7 +18,7 @@ const MaxListReplyBytes = 32 << 20
 func EncodeList(items [][]byte) []byte {
 	size := 0
 	for _, item := range items {
-		size += len(item) + 2 // enough for the length of an item below 16 KiB
+		size += len(item) + 2 // 2 bytes hold the varint length of an item below 16 KiB
 	}
 	list := make([]byte, 0, size)
 	for _, item := range items {

@@ -55,7 +55,7 @@ const (
 // ready to use.
 type RopeBuilder struct {
 	rope    Rope
-	pending []byte          // not cut yet; less than maxPieceBytes between calls
+	pending []byte          // bytes not yet in a piece; under maxPieceBytes between calls
 	next    map[piece]piece // the piece that last followed each piece
 }
 

@@ -1,6 +1,7 @@
 package api
 
-// StackTop is the top of a stack, for a picture of a node's state. It is not replicated.
+// StackTop holds the topmost items of a stack, for display as a part of a node's state. It is not
+// replicated.
 type StackTop struct {
 	Name  string // "": there is no stack to show
 	Size  uint64

@@ -21,8 +21,9 @@ type Wait struct {
 	// groups of a stream. An offer of n items wakes n requests of each group. Within a class, either
 	// all requests have a Group, or none has.
 	Group string
-	// Pausable means that an offer does not wake this request while the object is paused. If the
-	// object has a limit, an offer wakes the request only if the limit allows another delivery.
+	// Pausable means that new items do not wake this request while the object that it waits on, such
+	// as a stack, is paused. If the object limits its deliveries, new items wake the request only if
+	// that limit allows another delivery.
 	Pausable bool
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
@@ -44,14 +45,15 @@ type Wait struct {
 	// already on its way to the log. Otherwise the node waits for the write's result, because a
 	// client that has only half-closed its connection still wants the reply.
 	AbortOnCancel bool
-	// GraceMs, if not 0, makes a cancelled write behave as with AbortOnCancel, once the write has
-	// slept in a wait queue or is older than GraceMs.
+	// GraceMs, if not 0, turns on the behaviour of AbortOnCancel for a write that has slept in a wait
+	// queue, or that began more than GraceMs ago.
 	GraceMs uint64
 
-	// EndIfCutOff refuses the request with CodeNoLeader if it sleeps at a node that has been out of
-	// date for some seconds. Nothing can wake it there, so its client should try another node.
+	// EndIfCutOff refuses the request with CodeNoLeader if it is blocked at a node whose state has
+	// been stale for some seconds, as in a partition. Nothing can wake the request there, so its
+	// client should try another node.
 	EndIfCutOff bool
-	// CutOffMs is the minimum time for which the node must be out of date before EndIfCutOff applies.
+	// CutOffMs is how stale the node's state must at least be, in ms, before EndIfCutOff applies.
 	CutOffMs uint64
 
 	// Admit, if not nil, runs each time a write that had to wait is about to be sent to the log. It
@@ -61,7 +63,8 @@ type Wait struct {
 	// state machine. If ask returns nil, the node discards Admit's result, runs the query as a
 	// linearizable read, and calls Admit again; this time ask returns the query's reply.
 	Admit func(ask func(query []byte) (reply []byte)) Code
-	// OnSleep, if not nil, runs each time the request is found not ready. Until Admit is called, no
-	// attempt of it is on its way to the log. It runs in the node's event loop and must not block.
+	// OnSleep, if not nil, runs each time the request is found not ready. From then until the next
+	// call of Admit, no attempt of the request is on its way to the log. OnSleep runs in the node's
+	// event loop and must not block.
 	OnSleep func()
 }
