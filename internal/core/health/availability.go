@@ -28,13 +28,13 @@ const sampleMs = 100
 type Voter struct {
 	ID          raft.NodeID
 	Match       raft.Index
-	Follows     bool // it has answered this leader recently, and since its connection last broke
+	Follows     bool // it has answered this leader recently, on its current connection
 	IsFull      bool // it refuses writes for lack of space
 	IsReplaying bool // it has not applied the log that it started with
 	IsStopping  bool // it has decided to stop
 }
 
-// Availabilities has the availability of each voter. It is nil at a node that does not lead.
+// Availabilities maps each voter to its availability. It is nil at a node that does not lead.
 type Availabilities map[raft.NodeID]api.Availability
 
 // Tracker decides the availability of the voters, under one leader. Its zero value is ready for
@@ -96,9 +96,9 @@ func (t *Tracker) sample(now uint64, commit raft.Index) raft.Index {
 	return t.commits[0].index
 }
 
-// ObserveRows calls Observe with the voters in a leader's list of members. Before cluster version
-// 8, that list lacks their availability, and does not show which voters are full, replaying or
-// stopping.
+// ObserveRows calls Observe with the voters in a leader's list of members. It is needed before
+// cluster version 8, when that list does not include their availability. Such a list also does not
+// show which voters are full, replaying or stopping.
 func (t *Tracker) ObserveRows(now, commit uint64, rows []api.MemberStatus) Availabilities {
 	var voters []Voter
 	for _, m := range rows {

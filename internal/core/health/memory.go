@@ -13,14 +13,15 @@ import (
 type Heap struct {
 	Live  int64
 	Limit int64 // 0: not known
-	// Counted means that the quota counts the memory of the data, and that a snapshot does not copy
-	// the state. That is true of the store, and not of a service.
+	// Counted is true for the store, whose quota counts the memory that the data takes, and whose
+	// snapshots do not copy the state. It is false for a service.
 	Counted bool
 	// Shared means that the node runs inside another program, whose heap is a part of Live.
 	Shared bool
 	// Own is the size of the node's data and of its log in memory.
 	Own int64
-	// KeptLog is the size of the log in memory while the program's encoder fails, and otherwise 0.
+	// KeptLog is the size of the log in memory while it cannot be compacted, because the program fails
+	// to encode a snapshot. It is 0 at other times.
 	KeptLog int64
 }
 
@@ -42,12 +43,13 @@ func (h Heap) Low() bool { return h.Limit > 0 && h.Live >= h.MaxLive() }
 // hold a copy of a service's state.
 func (h Heap) Tight() bool { return h.Limit > 0 && h.Live >= shares.TightHeap.Of(h.Limit) }
 
-// Full reports whether the node must refuse writes, as with a full disk. There is only a warning if
-// the operator has turned the quota off, or if the surrounding program has filled the heap.
+// Full reports whether the node is so low on memory that it must refuse writes, as with a full
+// disk. It returns false if the operator has turned the quota off, or if the surrounding program
+// has filled the heap. In those cases the node only warns.
 func (h Heap) Full(s *api.Settings) bool { return h.Low() && s.MaxDataBytes > 0 && !h.isForeign() }
 
-// isForeign reports whether the node has so small a part in the heap that refusing writes would not
-// relieve it.
+// isForeign reports whether the heap is mostly the surrounding program's, so that refusing the
+// node's writes would not relieve it.
 func (h Heap) isForeign() bool { return h.Shared && h.Own < shares.EmbeddedNode.Of(h.Limit) }
 
 // NearQuota reports whether bytes is at least 80 % of quota. A quota of 0 means no quota.
@@ -111,7 +113,7 @@ func (v *View) addMemoryWarnings(s *api.Status) {
 	if message := at.QuotaWarning(); message != "" {
 		s.Warn(warning.DataNearQuota, message)
 	}
-	if v.Heap.Low() && at.SettingsSet { // otherwise the message would give the quota as 0
+	if v.Heap.Low() && at.SettingsSet { // unset settings would show a quota of 0
 		s.Warn(warning.MemoryLow, v.Heap.Warning(&at.Settings))
 	}
 }

@@ -35,7 +35,8 @@ const (
 	// graceElections is how long a condition must last to be logged, in election timeouts.
 	graceElections = 5
 
-	// startGraceMs is how far apart nodes may be started before that is a warning.
+	// startGraceMs is how long after its own start a node waits for its peers to start, before it logs
+	// a warning.
 	startGraceMs = 30_000
 )
 
@@ -70,7 +71,8 @@ func (l *OutageLog) Observe(now uint64, v *View, log Logger) {
 			at = len(l.silences)
 			l.silences = append(l.silences, silence{node: node, since: now})
 		}
-		// A node that was silent when this one started may be about to start too.
+		// A voter that has been silent since this node started may be about to start too, so it gets the
+		// longer grace period.
 		s := &l.silences[at]
 		if leader != 0 && !s.logged && now-s.since >= l.graceMs(s.since == l.began) {
 			s.logged = true
@@ -91,7 +93,7 @@ func (l *OutageLog) ObserveLag(v *View, behind bool, log Logger) {
 	}
 }
 
-// graceMs returns how long a condition lasts before it is a warning.
+// graceMs returns how long an outage must last before it is logged as a warning.
 func (l *OutageLog) graceMs(starting bool) uint64 {
 	if starting {
 		return startGraceMs
@@ -109,7 +111,7 @@ func (l *OutageLog) noLeader(now uint64, v *View, log Logger) {
 		return
 	}
 	l.loggedOutage = true
-	for i, s := range l.silences { // the log line below also names the silent voters
+	for i, s := range l.silences { // the warning below names the silent voters too
 		l.silences[i].logged = s.logged || slices.Contains(v.Silent(), s.node)
 	}
 	log(Warn, v.WhyNoLeader()+". Writes and linearizable reads are rejected until a "+

@@ -14,7 +14,8 @@ import (
 type StopVerdict struct {
 	MayStop bool           `json:"may_stop,omitempty"`
 	Awaited Availabilities `json:"awaited,omitempty"` // the other voters that are not available
-	// AreParted is set if enough voters are available, but could not elect a successor of the leader.
+	// AreParted is set if the leader is to stop, and enough other voters are available, but they do
+	// not reach each other and so could not elect a new leader.
 	AreParted bool `json:"-"`
 }
 
@@ -25,8 +26,8 @@ type Stop struct {
 	Voters  Availabilities
 	Waiting []raft.NodeID // the voters that wait for a verdict
 
-	// Reaches reports whether one voter reaches another. It is nil unless the voter that stops is the
-	// leader, and the others can be asked.
+	// Reaches reports whether one voter can reach another. It is set only if the stopping voter is the
+	// leader, and the cluster version lets it poll its followers for that.
 	Reaches func(from, to raft.NodeID) bool
 }
 
@@ -59,7 +60,8 @@ func (s *Stop) canElect() bool {
 	})
 }
 
-// allStop reports whether all voters that run were asked to stop.
+// allStop reports whether all running voters were asked to stop, and the waiting ones are a
+// majority.
 func (s *Stop) allStop() bool {
 	waits, stays := 0, 0
 	for _, id := range s.Members.Voters {
@@ -69,9 +71,9 @@ func (s *Stop) allStop() bool {
 			stays++
 		}
 	}
-	// Stop only if the waiting voters are a majority. If they are a minority, a silent voter may be
-	// back in a moment. If none comes back, they soon find that they reach no majority, and stop
-	// waiting.
+	// If the waiting voters are a minority, they keep waiting, because a silent voter may be back in a
+	// moment. If no voter comes back, they soon find that they reach no majority, which also ends
+	// their wait.
 	return stays == 0 && waits > len(s.Members.Voters)/2
 }
 
