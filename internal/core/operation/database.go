@@ -8,7 +8,7 @@ const (
 	// Databases is the number of databases, which count from 0.
 	Databases = 16
 
-	databaseMark = 233 // no operation may have this kind
+	databaseMark = 233 // precedes a database's number, so no operation may have this kind
 )
 
 // AppendDatabase appends the bytes that precede an operation in a database: none for database 0.
@@ -33,7 +33,8 @@ func DatabaseOf(encoded []byte) int {
 	return database
 }
 
-// QueueName returns the name of an object's wait queue, which differs for any two objects.
+// QueueName returns the name of the wait queue for an object in a database. Objects with the same
+// name in different databases get different queues.
 func QueueName(database int, name string) string {
 	const escape = 0
 	if database == 0 && (name == "" || name[0] != escape) {

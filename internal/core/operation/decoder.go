@@ -6,7 +6,7 @@ import "github.com/drystone-store/drystone/internal/base/codec"
 // The zero value is ready. It is not safe for concurrent use.
 type Decoder[S, R any] struct {
 	scratch   codec.Scratch
-	arguments []Argument       // indexed by Operation.slot; nil until the operation is decoded
+	arguments []Argument       // by Operation.slot; each is allocated at its first use
 	current   *Operation[S, R] // the operation of the last Decode; nil after Release
 }
 

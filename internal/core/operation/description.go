@@ -40,8 +40,8 @@ type Description struct {
 	// Names returns the object names, or prefixes of names, that an encoded command or query touches.
 	// It is nil if the operation touches no named object.
 	Names func(encoded []byte) []string
-	// Narrow returns the encoded command or query with each of its lists limited to the names that
-	// start with prefix. It is nil if the operation lists no names.
+	// Narrow rewrites an encoded command or query that lists names, so that it lists only the names
+	// that start with prefix. It is nil if the operation lists no names.
 	Narrow func(encoded []byte, prefix string) []byte
 
 	// MayRunLong marks an operation whose work is counted in steps. Such a write begins as a trial
@@ -51,8 +51,8 @@ type Description struct {
 	// accounts for their memory itself.
 	Pipelined bool
 
-	// IgnoredBits and WithoutGuard are explained at statemachine.Deduplication. They are zero if they
-	// affect no command of this write.
+	// IgnoredBits and WithoutGuard name the parts of a command that may differ in a retry; see
+	// statemachine.Deduplication. They are zero if this write has no such parts.
 	IgnoredBits  byte
 	WithoutGuard func(command []byte) []byte
 
@@ -61,17 +61,18 @@ type Description struct {
 	Waits bool
 	// Awaited returns the names on which a blocked command waits. If it is nil, Names is used.
 	Awaited func(command []byte) []string
-	// Probe is set for operations such as pop, where blocking is optional and a timeout gives an
-	// empty result instead of an error. After a timeout, the gateway runs the returned query and uses
-	// its reply as the result. If ready reports that the reply shows a value after all, the gateway
+	// Probe is set for operations such as pop, where blocking is optional and a timeout gives an empty
+	// result instead of an error. It returns a query that the gateway runs after a timeout, and whose
+	// reply becomes the result. If ready finds that this reply shows a value after all, the gateway
 	// runs the operation instead.
 	Probe func(names []string) (query []byte, ready func(reply []byte) bool)
 	// Empty replaces Probe for a read whose blocking is optional. It reports whether a reply shows
 	// that the read found nothing.
 	Empty func(reply []byte) bool
-	// WaitClass is the api.Wait.Class of an operation with Probe or Empty.
+	// WaitClass is the kind of object, such as a stack or a sorted set, that an operation with Probe
+	// or Empty waits for; see api.Wait.Class.
 	WaitClass uint8
-	Pausable  bool // see api.Wait.Pausable
+	Pausable  bool // it stays blocked while its stack is paused; see api.Wait.Pausable
 	// WaitGroup returns the api.Wait.Group of a command, such as its consumer group. It may be nil. If
 	// it is set, its result is appended to the names that are passed to Probe.
 	WaitGroup func(command []byte) string
@@ -123,7 +124,7 @@ type Ask = func(query []byte) (reply []byte)
 // Refusal is an error that a service's state machine returns in place of a result. It is stored as
 // JSON in replies, so the names of its fields must not change.
 type Refusal struct {
-	Own                 bool `json:",omitempty"` // from the service's own code, not the framework
+	Own                 bool `json:",omitempty"` // it comes from the service's code, not drystone
 	Status              int  // HTTP status, 400 or above
 	Code, Title, Detail string
 	Next                string `json:",omitempty"` // advice; if "", the default for Code is used

@@ -10,14 +10,14 @@ const (
 	Reader                      // reads and watches
 	Writer                      // writes, sessions and the outcomes of requests
 	Admin                       // changes of members and settings, events and faults
-	BackupAgent                 // like Monitor, and backups
+	BackupAgent                 // everything that Monitor may do, and backups
 )
 
 // TokenRoles are the roles that a token can have.
 var TokenRoles = []Role{Monitor, BackupAgent, Reader, Writer, Admin}
 
 // Includes reports whether r allows everything that other allows. Up to Admin, each role includes
-// those before it. BackupAgent includes Monitor, and no other role but Admin includes it.
+// those before it. BackupAgent is apart: it includes Monitor, and only Admin includes BackupAgent.
 func (r Role) Includes(other Role) bool {
 	switch {
 	case other == BackupAgent:
