@@ -45,7 +45,7 @@ func IsBulk(m Message) bool {
 type EntryWatch struct {
 	ElectionMs uint64
 
-	sent, received uint64 // messages
+	sent, received uint64 // the numbers of messages on the entry connection
 	silentSince    uint64
 }
 
@@ -70,7 +70,8 @@ func (w *EntryWatch) IsStalled(now uint64) bool {
 	return w.sent > w.received && now > w.silentSince+w.ElectionMs/2
 }
 
-// AppendTallyFrame appends a frame with the count for EntryWatch.OnTally.
+// AppendTallyFrame appends a frame that reports how many messages were sent on the entry
+// connection. The receiver passes that number to EntryWatch.OnTally.
 func AppendTallyFrame(dst []byte, sent uint64) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, HeaderBytes)...)
