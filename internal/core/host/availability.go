@@ -8,7 +8,7 @@ import (
 
 // voterWatch has what a leader needs to decide which voters are available (health.Tracker).
 type voterWatch struct {
-	answeredAt map[raft.NodeID]uint64     // ms; a peer's last reply, since its connection last broke
+	answeredAt map[raft.NodeID]uint64     // ms; each peer's last reply on its current connection
 	notices    map[raft.NodeID]stopNotice // the last stop call of each voter that is stopping
 
 	// These fields belong to this node's current term as leader.
@@ -17,8 +17,9 @@ type voterWatch struct {
 	tracker health.Tracker
 	current health.Availabilities // as of the last tick
 
-	// isOutdated is set if an unavailable voter has answered since current was computed. The update
-	// cannot wait for an idle leader's next tick, because that voter may report itself ready earlier.
+	// isOutdated is set if an unavailable voter has answered since current was computed. current is
+	// then recomputed at once, and not at the next tick. Otherwise an idle leader could still report
+	// the voter as unavailable when the voter already reports itself ready.
 	isOutdated bool
 }
 
@@ -59,10 +60,10 @@ func (h *Host) observeVoters(s *raft.Status) {
 	w.current = w.tracker.Observe(h.now, s.Commit, h.describeVoters(s, api.SpaceLow))
 }
 
-// fullFrom returns the level of api.Space from which a voter counts as full, and so cannot stand in
-// for leaver. Normally the voter must have space for writes. If leaver refuses writes too, the
-// voter only needs space for log entries, so that full nodes can be restarted or replaced one by
-// one.
+// fullFrom returns the level of api.Space from which a voter counts as full, and so as unavailable,
+// when the member leaver is to stop or be removed. Normally the voter must have space for writes.
+// If leaver is itself too full for writes, the voter only needs space for log entries, so that full
+// nodes can be restarted or replaced one by one.
 func (h *Host) fullFrom(leaver raft.NodeID) api.Space {
 	if h.replica.PeerSpace(leaver) >= api.SpaceLow {
 		return api.SpaceNone
@@ -99,8 +100,8 @@ func (h *Host) describeFollower(p raft.Progress, fullFrom api.Space) health.Vote
 }
 
 // availableVoters returns the voters that count as available when the member leaver is to leave.
-// isComplete reports whether this node has led for long enough to know that the other voters are
-// unavailable.
+// isComplete is false if this node has led so briefly that a voter which is missing from the result
+// may be available all the same.
 func (h *Host) availableVoters(
 	s *raft.Status, leaver raft.NodeID,
 ) (available []raft.NodeID, isComplete bool) {

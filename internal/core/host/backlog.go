@@ -9,7 +9,7 @@ import (
 // backlog has the sizes of appended entries, oldest first, until they are applied or compacted.
 type backlog []backlogMark
 
-// backlogMark is the size of the entries of one write, which end at an index.
+// backlogMark holds the total size of consecutive entries, and the index of the last of them.
 type backlogMark struct {
 	last  raft.Index
 	bytes int64
@@ -22,7 +22,7 @@ func (b *backlog) add(entries []raft.Entry, overhead int64) {
 	for i := range entries {
 		m.last, m.bytes = entries[i].Index, m.bytes+int64(len(entries[i].Data))+overhead
 	}
-	// Small writes share a mark, so that an applier that hangs does not make the list long.
+	// Merge small writes into one mark, so that the backlog stays short even if the applier hangs.
 	if n := len(*b); n > 0 && (*b)[n-1].bytes < 1<<20 {
 		last := &(*b)[n-1]
 		last.last, last.bytes = max(last.last, m.last), last.bytes+m.bytes
@@ -36,7 +36,8 @@ func (b *backlog) removeUpTo(index raft.Index) {
 	*b = slices.DeleteFunc(*b, func(m backlogMark) bool { return m.last <= index })
 }
 
-// bytesUpTo returns the size of the entries up to an index, to within about one mark.
+// bytesUpTo returns the size of the entries up to an index. It leaves out a backlogMark that also
+// covers later entries, so the result may be that much too low.
 func (b backlog) bytesUpTo(index raft.Index) (bytes int64) {
 	for _, m := range b {
 		if m.last <= index {
@@ -48,7 +49,8 @@ func (b backlog) bytesUpTo(index raft.Index) (bytes int64) {
 
 // Loaded records the entries that the node has read from its disk at the start.
 func (h *Host) Loaded(entries []raft.Entry) {
-	for i := range entries { // one at a time, because the entries of one call are released together
+	// Add each entry separately, because entries that are added together can only be removed together.
+	for i := range entries {
 		h.inMemory.add(entries[i:i+1], entryOverhead)
 	}
 }

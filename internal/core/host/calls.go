@@ -27,14 +27,15 @@ const relayBackoffMs = 10
 type calls struct {
 	relays []relay // the requests that this node sends to the leader
 	tasks  []task  // the requests that this node executes, for a peer or for itself
-	sent   uint64  // see nextCallID
+	sent   uint64  // the number of call IDs used so far; see nextCallID
 }
 
-// replyTaker is a part of the host that has sent calls.
+// replyTaker is a part of the host that has sent calls to peers, and receives their replies.
 type replyTaker interface {
-	// awaits reports whether it still takes the replies to a call.
+	// awaits reports whether the replyTaker still wants the replies to a call.
 	awaits(callID uint64) bool
-	// decodeReply runs outside the loop. The loop then calls the function that it returns.
+	// decodeReply decodes a reply, outside the node's loop. The loop then calls the returned function,
+	// which acts on the reply.
 	decodeReply(h *Host, from raft.NodeID, body []byte) (then func())
 }
 
@@ -57,7 +58,8 @@ type task interface {
 	isDone() bool
 }
 
-// promise is the part of a relay or task that delivers its reply, once.
+// promise holds the deadline and the reply callback of a relay or task, and makes sure that the
+// callback runs only once.
 type promise[Reply any] struct {
 	until   uint64 // the deadline, in monotonic ms
 	deliver func(Reply)
@@ -78,7 +80,7 @@ type relayState struct {
 	callID  uint64      // the call that awaits its reply; 0: there is no such call
 	callee  raft.NodeID // the receiver of the last call: the leader, or this node
 	term    raft.Term   // the term in which the last call was made
-	begun   raft.Term   // the term of the first leader that may have begun the request, or 0
+	begun   raft.Term   // the first term whose leader may have begun the request, or 0
 	retryAt uint64      // ms; the earliest time for the next call
 }
 
@@ -86,15 +88,16 @@ func (r *relayState) state() *relayState { return r }
 
 func (r *relayState) awaits(callID uint64) bool { return callID == r.callID }
 
-// giveUp stops waiting for the reply of a leader, which may have begun the request.
+// giveUp stops waiting for the reply to the last call, and records that the leader may have begun
+// to execute the request.
 func (r *relayState) giveUp() {
 	r.callID = 0
 	r.begun = cmp.Or(r.begun, r.term)
 }
 
-// followLeader gives up a call to a peer that no longer leads, or is not connected. It reports
-// whether this node is executing the request itself. In that case the local task enforces the
-// deadline.
+// followLeader gives up the outstanding call if its receiver no longer leads, or is not connected.
+// It reports whether the call went to this node itself. In that case the local task that executes
+// the request enforces the deadline.
 func (r *relayState) followLeader(h *Host, s *raft.Status) (isLocal bool) {
 	isLocal = r.callID != 0 && r.callee == s.ID
 	if r.callID != 0 && !isLocal && (s.Leader != r.callee || !h.isConnected(r.callee)) {
@@ -189,8 +192,8 @@ func (h *Host) onCall(from raft.NodeID, m api.Call) {
 	}
 }
 
-// serveCall decodes a call for execute, and sends the reply. A reply may be large, so it is encoded
-// outside the loop.
+// serveCall decodes a peer's call, passes it to execute, and sends the reply. A reply may be large,
+// so it is encoded outside the loop.
 func serveCall[Request, Reply any](
 	h *Host, from raft.NodeID, m api.Call, execute func(Request, func(Reply)),
 ) {

@@ -13,9 +13,10 @@ import (
 // So the leader retains its log until the follower has caught up, within these bounds.
 const (
 	// The size of the retained log is at most retainSnapshots times that of the newest snapshot, or
-	// minRetainBytes if that is more. The factor is 2 because the log has two parts. When a transfer
-	// begins, the log since the snapshot may already be as large as the snapshot. During the transfer,
-	// less than that is written, unless the link is too slow to ever keep up with the writes.
+	// minRetainBytes if that is more. The factor 2 allows one snapshot's size for the log that was
+	// written between the snapshot and the start of its transfer, and one for the log that is written
+	// during the transfer. If more is written during the transfer, the link is too slow to ever keep
+	// up with the writes.
 	retainSnapshots = 2
 	minRetainBytes  = 64 << 20
 

@@ -21,9 +21,9 @@ type change struct {
 	isReached bool              // the leader has connected to the joiner
 	transfer  *members.Transfer // not nil once the leader has tried to hand over
 	leftTerm  raft.Term         // the term in which the first leadership transfer began, or 0
-	obstacle  *members.Refusal  // the last transient refusal of the step deciding
+	obstacle  *members.Refusal  // the last transient refusal that has made the change wait
 	waitUntil uint64            // ms; from then on, a transient refusal is final
-	proposed  raft.Members      // the new configuration, in the step committing
+	proposed  raft.Members      // the new configuration, once it has been proposed
 
 	// waitsSince is the configuration that was in force when this change, a dismissal (the removal or
 	// replacement of a member), began to wait. It is nil if the change has not waited.
@@ -36,7 +36,7 @@ type change struct {
 type changeStep uint8
 
 const (
-	probing     changeStep = iota // the leader checks which node is at the added address
+	probing     changeStep = iota // the leader checks which node is at the address to be added
 	reaching                      // the leader connects to a joining node's address
 	handingOver                   // the leader itself is to be dismissed, and hands leadership over
 	deciding                      // the change waits for earlier changes, and until the rules allow it
@@ -46,14 +46,17 @@ const (
 // dialTimeoutMs is how long the leader tries to connect to a new member.
 const dialTimeoutMs = 2000
 
-// maxReplyMs is how long before its deadline a dismissal stops waiting for the other voters.
+// maxReplyMs is the most time that a dismissal (the removal or replacement of a member) reserves
+// for its reply. It stops waiting for unavailable voters up to that long before its deadline.
 const maxReplyMs = 1000
 
-// Probe is what a leader has found at a peer address.
+// Probe is the result of a leader's attempt to connect to a peer address.
 type Probe struct {
 	Connected bool       // the address accepts connections
-	Hello     wire.Hello // of the node there; zero if none has answered
-	Mismatch  string     // how the TLS settings differ, after the words "the peer"; "": they do not
+	Hello     wire.Hello // the handshake of the node at the address; zero if none has answered
+	// Mismatch describes how the peer's TLS settings differ, as a clause that can follow the words
+	// "the peer". It is "" if they match.
+	Mismatch string
 }
 
 // beginChange chooses the first step of a change.
@@ -65,16 +68,16 @@ func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 		c.end(refusal.Reply())
 	case q.Op == api.AdminAdd && q.Peer != "":
 		c.probe(h)
-	case q.Op == api.AdminPromote: // the learner reports within an election timeout, if it can
+	case q.Op == api.AdminPromote: // a healthy learner reports within an election timeout
 		c.waitUntil = h.now + min(2*h.config.Clock.Election, (c.until-h.now)/2)
-	case members.IsDismissal(q): // the refusal must arrive in time
+	case members.IsDismissal(q): // stop waiting early, so that a refusal arrives before the deadline
 		c.waitUntil = c.until - min((c.until-h.now)/5, maxReplyMs)
 	}
 }
 
 func (c *change) advance(h *Host) {
 	switch c.step {
-	case probing, reaching: // these end in the background, unless the deadline comes first
+	case probing, reaching: // a background dial ends these steps, unless the deadline is first
 		c.expire(h)
 	case handingOver:
 		c.handOver(h)
@@ -103,8 +106,10 @@ func (c *change) probe(h *Host) {
 	})
 }
 
-// onProbed turns the request to add a waiting node into that node's join request. For any other
-// node the request only reserves the ID, because that node sends a join request by itself.
+// onProbed continues an operator's request to add a node, after the probe of its address. If the
+// node there is waiting to be added, onProbed turns the request into that node's join request. For
+// any other node the request only reserves the ID, because that node sends a join request by
+// itself.
 func (c *change) onProbed(h *Host, found Probe) (refusal *members.Refusal) {
 	q, hello := c.request, found.Hello
 	switch {
@@ -114,13 +119,13 @@ func (c *change) onProbed(h *Host, found Probe) (refusal *members.Refusal) {
 		return members.Refuse(api.CodeMemberUnreachable, "the leader, node %d, cannot connect to the "+
 			"peer at %s, which %s", h.replica.Status().ID, q.Peer, found.Mismatch)
 	case hello.Features&wire.FeatureWaiting != 0,
-		q.Node == 0 && h.isMember(hello) && (q.Name == "" || q.Name == hello.Name): // as a retry
+		q.Node == 0 && h.isMember(hello) && (q.Name == "" || q.Name == hello.Name): // a retry
 		c.request, refusal = h.config.Membership.JoinRequestFor(q, hello)
 		c.isReached = true
 		return cmp.Or(refusal, members.Validate(c.request))
 	case q.Node != 0 && found.Connected:
 		return nil
-	case q.Node != 0: // a refusal by the rules is the better message
+	case q.Node != 0: // a refusal from members.Decide is more helpful than "unreachable"
 		_, refusal = members.Decide(q, h.facts())
 		return cmp.Or(refusal, c.unreachable(h))
 	case hello.Incarnation == "":
@@ -173,7 +178,7 @@ func (c *change) handOver(h *Host) {
 	s := h.replica.Status()
 	hasFailed := refusal != nil || h.now >= c.until
 	isReelected := s.Role == raft.Leader && s.Hard.CurrentTerm != c.leftTerm
-	needsVotes := len(s.Members.Voters) > 2 // a sole successor need not reach anybody
+	needsVotes := len(s.Members.Voters) > 2 // if one voter remains, it needs no other node's vote
 	switch {
 	case done:
 		c.end(members.NotLeader.Reply())
@@ -188,9 +193,9 @@ func (c *change) handOver(h *Host) {
 	}
 }
 
-// decide proposes the new configuration once no other change is being committed (§6). A change that
-// waits for a transient refusal to end does not block other changes, because it may be waiting for
-// a non-voter.
+// decide proposes the new configuration once no other change is being committed (§6). While a
+// transient refusal makes this change wait, other changes may go first. This change may only be
+// waiting for a non-voter, which must not block them.
 func (c *change) decide(h *Host) {
 	if h.changing == nil {
 		c.propose(h)
@@ -217,7 +222,8 @@ func (c *change) propose(h *Host) {
 	switch {
 	case refusal != nil && refusal.Transient && h.now < c.waitUntil:
 		c.obstacle = refusal
-		// A new leader waits for the voters' first reports even in a healthy cluster.
+		// Even in a healthy cluster, a new leader refuses until the voters have first reported. That does
+		// not count as waiting, so waitsSince is set only once the leader knows who is unavailable.
 		if c.waitsSince == nil && members.IsDismissal(c.request) && facts.KnowsUnavailable {
 			c.waitsSince = members.ConfigurationOf(s.Members)
 		}
@@ -232,7 +238,7 @@ func (c *change) propose(h *Host) {
 		c.reach(h)
 		return
 	case members.HandsOverFirst(c.request, s) && c.waitsBesideAnother(h):
-		return // the other dismissal goes first, because the next leader would treat both as new
+		return // let the other dismissal go first: a new leader would not know that both have waited
 	case c.leftTerm != 0 && c.transfer == nil && h.now+2*h.config.Clock.Election >= c.waitUntil:
 		c.end(c.obstacle.Reply()) // there is no time to repeat the transfer
 		return
@@ -258,9 +264,10 @@ func (c *change) propose(h *Host) {
 }
 
 // overtake is called when this change has been proposed. If the change concerns a voter that is
-// silent, behind or full, overtake sets waitsSince in each dismissal that has met a transient
-// refusal, so that members.CheckOvertaken applies to it. The cluster is then not healthy, however
-// new its leader is, and this change may be the operator's correction of those dismissals.
+// silent, behind or full, overtake marks each dismissal that has met a transient refusal as waiting
+// (waitsSince). members.CheckOvertaken then refuses those dismissals once another member is gone.
+// The reason is that this change may be the operator's correction of them. The failed voter shows
+// that they wait for a real fault, and not just because the leader is new.
 func (c *change) overtake(h *Host, before *raft.Status) {
 	hasFailed := func(p raft.Progress) bool {
 		a, isVoter := h.voters.current[p.ID]
@@ -322,9 +329,9 @@ func (c *change) expire(h *Host) {
 	}
 }
 
-// finish replies that the change is done as of a log index. A join may so far only have dismissed
-// the incarnation that the joiner supersedes. It then returns to the step deciding, to admit the
-// joiner.
+// finish replies that the change is done as of a log index. The exception is a join that has so far
+// only removed the node's previous incarnation. That change returns to the step deciding, to admit
+// the new incarnation.
 func (c *change) finish(h *Host, index raft.Index) {
 	q := &c.request
 	e, listed := members.RosterOf(h.replica.Status().Members).FindIncarnation(q.Incarnation)

@@ -10,10 +10,11 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// The nodes of a machine with a running hash (Hashing.Compared) compare their states without
-// the log, so a comparison takes no op and leaves an idle cluster idle. Each node keeps the state
-// hashes of its recent entries. Periodically it asks the other voters for their hash at the index
-// that it has applied, and stops if a majority agrees on a hash that is not its own.
+// If the state machine keeps a running hash (Hashing.Compared), the nodes compare their states.
+// They do so without the log, so a comparison takes no op and leaves an idle cluster idle. Each
+// node keeps the state hashes of its recent entries. Periodically it asks the other voters for
+// their hash at the index that it has applied, and stops if a majority agrees on a hash that is not
+// its own.
 
 // ErrDiverged ends a node whose state differs from the majority's.
 var ErrDiverged = errors.New("this node's state has diverged from the majority")
@@ -22,10 +23,12 @@ const (
 	// CompareMs is how often a node compares its state with the others'.
 	CompareMs = 30_000
 
-	// compareAttempts is how many times per interval a node tries, until a comparison has a result.
+	// compareAttempts is how many attempts fit into one CompareMs. A node keeps trying at that rate
+	// until a comparison has a result.
 	compareAttempts = 10
 
-	// keptHashes is by how many entries a node can be behind the others, and still be compared.
+	// keptHashes is the minimum number of recent state hashes that a node keeps. So a node that is up
+	// to this many entries behind the others can still be compared.
 	keptHashes = 8192
 )
 
@@ -45,7 +48,8 @@ type hashReply struct {
 	Hash  uint64 `json:"hash,omitempty"` // of the state at Index
 }
 
-// comparison is a node's part in the comparison of states.
+// comparison holds a node's recent state hashes, and its current attempt to compare them with the
+// hashes of other nodes.
 type comparison struct {
 	hashes []uint64 // the state hash after each recent entry, oldest first
 	last   uint64   // the log index of the last hash
@@ -88,7 +92,7 @@ func (h *Host) compareIfDue() {
 	if timeoutMs == 0 || h.now < c.next {
 		return
 	}
-	first := c.next == 0 // the node is still connecting and replaying its log
+	first := c.next == 0 // skip the first tick: the node is still connecting and replaying its log
 	c.next, c.id = h.now+timeoutMs, 0
 	own, known := c.hashAt(c.last)
 	if first || !known || h.draining || h.replica.Version() < api.CompareSince {

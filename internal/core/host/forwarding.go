@@ -41,7 +41,7 @@ type readReply struct {
 	Op       uint64 `json:"op,omitempty"` // from api.MaxReplySince on
 	Answer   []byte `json:"answer,omitempty"`
 	LogTime  uint64 `json:"log_time,omitempty"` // from api.ForwardedTimeSince on
-	Calendar uint64 `json:"calendar,omitempty"` // likewise
+	Calendar uint64 `json:"calendar,omitempty"` // from api.ForwardedTimeSince on
 }
 
 // readsAtLeader reports whether this node must forward a read to the leader.
@@ -54,7 +54,7 @@ func (h *Host) readsAtLeader(o api.ReadOptions) bool {
 	return s.Leader != 0 && s.Leader != s.ID
 }
 
-// readRelay is a read at the node that forwards it.
+// readRelay is the state of a read that this node forwards to the leader.
 type readRelay struct {
 	promise[readReply]
 	relayState
@@ -121,7 +121,7 @@ func (h *Host) onForwardedRead(q *Read, r *readReply) {
 		}
 	case api.CodeLargeReply:
 		a.Result.Code = r.Code
-	default: // no leader has replied, the reply is too large for a message, or the release is older
+	default: // no leader replied, the reply was too large, or the leader's release is too old
 		h.readHere(q)
 		return
 	}
@@ -132,7 +132,7 @@ func (h *Host) onForwardedRead(q *Read, r *readReply) {
 	}
 }
 
-// readTask is a forwarded read at the leader.
+// readTask is the state of a forwarded read that this leader executes.
 type readTask struct{ promise[readReply] }
 
 // executeRead begins a forwarded read.

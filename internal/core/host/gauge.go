@@ -15,15 +15,16 @@ type Gauge struct {
 	began     uint64 // ms
 	ended     uint64 // ms
 
-	// stallsMs is for how long each of the last two measurements has stopped the writes.
+	// stallsMs holds the time for which each of the last two measurements has blocked writes.
 	stallsMs [2]uint64
 }
 
-// The pause after a measurement is the longer of a minimum and a multiple of the time that it took.
+// The pause between two measurements is a multiple of the time that the last one took, but at least
+// a minimum. Each pair below is such a minimum and factor.
 const (
 	gaugePauseMs, gaugePauseFactor = 1000, 20
 	nearPauseMs, nearPauseFactor   = 20, 10
-	longPauseMs, longPauseFactor   = 3000, 5 // the maximum pause if there is a quota
+	longPauseMs, longPauseFactor   = 3000, 5 // caps the two pauses above if there is a quota
 
 	// If measurements stop the writes for longStallMs or more, the pause is at least stallPauseFactor
 	// times that stall, unless the data has reached half of its quota.
@@ -42,15 +43,16 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	pause := max(gaugePauseMs, gaugePauseFactor*took)
 	switch {
 	case !g.known, g.Bytes < quota && estimate >= quota+quota/16:
-		pause = 0 // each such measurement follows writes of a sixteenth of the quota
+		pause = 0 // this is rare: it takes writes of a sixteenth of the quota
 	case health.NearQuota(estimate, quota):
 		pause = max(nearPauseMs, nearPauseFactor*took)
 	}
 	if quota > 0 {
 		pause = min(pause, max(longPauseMs, longPauseFactor*took))
 	}
-	// Use the shorter of the last two stalls. A single long stall may be a pause of the whole process,
-	// and would suspend the measurements of a small state for minutes.
+	// Use the shorter of the last two times for which writes were blocked. A single long stall may be
+	// a pause of the whole process, and multiplying it would suspend the measurements of a small state
+	// for minutes.
 	stallMs := min(g.stallsMs[0], g.stallsMs[1])
 	if g.known && stallMs >= longStallMs && (quota == 0 || estimate < quota/2) {
 		pause = max(pause, stallPauseFactor*stallMs)

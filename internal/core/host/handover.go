@@ -9,15 +9,18 @@ import (
 // resend their writes. So before a planned transfer, each member with a Redis port finishes its
 // writes in flight, and holds back new ones (Config.PrepareClients).
 //
-// The leader polls the members, and each answers at once whether it is ready. So a lost call needs
-// no retry of its own. A member's only state is that it holds back writes, and that ends by itself.
+// The leader polls the members, and each answers at once whether it is ready. So the next poll
+// makes up for a lost call. A member keeps no state except that it holds back writes, and it
+// resumes them by itself.
 
 const (
 	// handoverCallMs is the minimum time between two calls to a member.
 	handoverCallMs = 20
-	// maxHandoverMs is how long the leader waits for a voter. A voter waits 2 s for its own clients.
+	// maxHandoverMs is how long the leader waits for a voter to prepare its clients for a leadership
+	// transfer. The voter itself waits up to 2 s for those clients.
 	maxHandoverMs = 2500
-	// maxLearnerHandoverMs is how long the leader waits for any other member, which may be far away.
+	// maxLearnerHandoverMs is how long the leader waits for a member without a vote to prepare its
+	// clients. Such a member may be far away.
 	maxLearnerHandoverMs = 500
 )
 
@@ -35,7 +38,7 @@ type handoverReply struct {
 	Ready bool `json:"ready"`
 }
 
-// preparation is a leader's wait for the members, before one transfer.
+// preparation tracks which members have prepared their clients for one leadership transfer.
 type preparation struct {
 	callID uint64 // shared by all calls of this preparation
 	term   raft.Term

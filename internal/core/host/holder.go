@@ -24,18 +24,21 @@ import (
 // a lost member, however new it seems: after a restart, the leader has known every holder for only
 // a moment.
 
-// holderSearch is the state of the search for the holder that a replacement is meant for.
+// holderSearch tracks the search for the incarnation that a request to replace a member is meant
+// for: the one that held the node ID when the request arrived.
 type holderSearch struct {
 	arrivedAt uint64 // ms
-	known     string // the holder that this node knew at that time, or ""
+	known     string // the incarnation that this node knew for the ID at arrivedAt, or ""
 
-	index  uint64 // the log index of the leader's list; the constant never until the list arrives
-	isLost bool   // the holder in that list is silent, and older than the request
-	isNew  bool   // that holder responds, and is newer than the request
+	// index is the log index of the leader's list of members, or the constant never until that list
+	// arrives.
+	index  uint64
+	isLost bool // the listed incarnation is silent; the leader knew it before arrivedAt
+	isNew  bool // the listed incarnation responds; the leader has known it only since arrivedAt
 }
 
-// pinHolder begins the search by asking the leader for its list of members. If no list arrives, the
-// replacement times out.
+// pinHolder begins to find out which incarnation a request to replace a member is meant for, by
+// asking the leader for its list of members. If no list arrives, the request times out.
 func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 	node := r.request.Node
 	held, _ := h.applied.Roster.Holder(node)
@@ -47,16 +50,17 @@ func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 		}
 		responds := func(m api.MemberStatus) bool { return m.ID == node && m.Responding }
 		p.index = list.Index
-		heldMs, hasAge := list.HeldMs[node] // a leader of an older release sends none
+		heldMs, hasAge := list.HeldMs[node] // a leader of an older release does not send HeldMs
 		isResponding := slices.ContainsFunc(list.Members, responds)
 		p.isLost = heldMs > h.now-p.arrivedAt && !isResponding
 		p.isNew = hasAge && heldMs < h.now-p.arrivedAt && isResponding
 	})
 }
 
-// finishPinning writes the holder into the request, once the node is up to date. If the ID has no
-// holder, the request would change nothing, so it is answered here and not sent: a leader of an
-// older release would remove a node that joins later.
+// finishPinning writes the incarnation that holds the node ID into a request to replace that
+// member, once this node is up to date. If no incarnation holds the ID, the request would change
+// nothing, so it is answered here. It must not be sent, because a leader of an older release would
+// remove a node that joins later.
 func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
 	node, p := r.request.Node, r.pin
 	held, hasHolder := h.applied.Roster.Holder(node)

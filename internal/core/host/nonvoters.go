@@ -29,8 +29,8 @@ func (h *Host) checkNonVoters(s *raft.Status) {
 }
 
 // isStuckNonVoter reports whether a follower is a non-voter that is silent, full or slow. The
-// leader retains no log for such a follower. It does for a healthy non-voter, which needs that log
-// to catch up while writes go on.
+// leader does not delay log compaction for such a follower. It does delay it for a healthy
+// non-voter, which needs the log to catch up while writes go on.
 func (h *Host) isStuckNonVoter(p raft.Progress) bool {
 	return h.inForce.Roster.IsNonVoter(p.ID) && (p.QuietTicks > h.config.Clock.Quiet ||
 		slices.Contains(h.nonVoters.Full, p.ID) || slices.Contains(h.nonVoters.Slow, p.ID))

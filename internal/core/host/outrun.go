@@ -9,8 +9,9 @@ import (
 // follower has caught up (catchup.go has the bounds). The follower then needs another snapshot, and
 // this may repeat for as long as the writes go on. This file only detects that, for a warning.
 const (
-	// minOutrunSnapshots is how many snapshots in a row must be outrun before there is a warning. A
-	// single one may be due to a burst of writes.
+	// minOutrunSnapshots is how many of a follower's snapshots in a row must be outrun (the log after
+	// them compacted too early) before there is a warning. A single one may be due to a burst of
+	// writes.
 	minOutrunSnapshots = 2
 
 	// outageElections is the number of election timeouts for which a follower must be silent to count
@@ -22,15 +23,15 @@ const (
 // up nor been down since.
 type catchUp struct {
 	snapshot raft.Index // the index of the last snapshot that the follower has received
-	isOutrun bool       // that snapshot was outrun, and is already counted
-	outrun   int        // how many snapshots in a row were outrun
+	isOutrun bool       // the log after that snapshot is gone; outrun already counts it
+	outrun   int        // how many snapshots in a row the log's compaction has outrun
 
-	installedAt uint64     // ms; when it had acknowledged the snapshot; 0: it has not
-	goal        raft.Index // the commit index when it had loaded the snapshot; 0: it has not
+	installedAt uint64     // ms; when the follower acknowledged the snapshot; 0: not yet
+	goal        raft.Index // the commit index when the follower had loaded it; 0: not yet
 }
 
-// OutrunFollowers returns the followers whose snapshots the writes keep outrunning, as of the last
-// tick. The caller may keep the result.
+// OutrunFollowers returns the followers that need one snapshot after another, because the log is
+// compacted before they catch up. The result is as of the last tick, and the caller may keep it.
 func (h *Host) OutrunFollowers() []raft.NodeID { return h.outrunFollowers }
 
 // recordTransfer records the end of a snapshot transfer. first is the first index of the log.
@@ -43,7 +44,7 @@ func (h *Host) recordTransfer(x Shipped, first raft.Index) {
 		return
 	}
 	if isKnown {
-		c.countIfOutrun(first) // a transfer may begin and end between two ticks
+		c.countIfOutrun(first) // checkOutrun misses a transfer that lies between two ticks
 	}
 	if h.catchUps == nil {
 		h.catchUps = make(map[raft.NodeID]catchUp)

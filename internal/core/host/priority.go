@@ -31,7 +31,7 @@ func (s *Shipper) priority(peer raft.NodeID) priority {
 	return nonVoterPriority
 }
 
-// due returns the waiting transfers that may begin now, if fewer than shipsMax are under way. They
+// due returns the waiting transfers that are ready to begin, regardless of the limit shipsMax. They
 // are sorted by priority, highest first, and then by the time of their request.
 func (s *Shipper) due(now uint64) (due []raft.SnapshotSend) {
 	for _, x := range s.waiting {
@@ -45,17 +45,19 @@ func (s *Shipper) due(now uint64) (due []raft.SnapshotSend) {
 	return due
 }
 
-// Preempt returns the peers whose transfers give way now. The caller must cancel these transfers,
-// call End for each as usual, and call Next. They stop counting against shipsMax at once, because a
-// canceled transfer may be blocked in the disk or in a program's encoder.
+// Preempt returns the peers whose snapshot transfers must now give way to a transfer of a higher
+// priority. The caller must cancel them, call End for each as usual, and call Next. They stop
+// counting against shipsMax at once, because a canceled transfer may take long to end: it may be
+// blocked in the disk or in a program's encoder.
 func (s *Shipper) Preempt(now uint64) (peers []raft.NodeID) {
 	for _, peer := range s.underWay {
 		if s.mustLeaveSpace(peer) {
 			peers = append(peers, peer)
 		}
 	}
-	// Among the transfers of the lowest priority, the newest gives way first. That is always the same
-	// transfer, so a voter whose transfers keep failing does not also interrupt the older transfer.
+	// Among the transfers of the lowest priority, the newest gives way first. So if a voter's transfer
+	// keeps failing and restarting, it interrupts the same peer each time, and the older transfer goes
+	// on.
 	candidates := slices.DeleteFunc(slices.Clone(s.underWay), s.mustLeaveSpace)
 	slices.Reverse(candidates)
 	slices.SortStableFunc(candidates, func(a, b raft.NodeID) int {
@@ -75,12 +77,13 @@ func (s *Shipper) Preempt(now uint64) (peers []raft.NodeID) {
 	return peers
 }
 
-// ReclaimSpace reports that the transfer to a peer has failed because this node's disk has no space
-// for its file. Call it after End. Transfers of a lower priority then give way and keep no file,
-// until an attempt for the peer ends in another way. The caller must close the returned snapshots.
+// ReclaimSpace records that the transfer to a peer has failed because this node's disk has no space
+// for the snapshot file. Call it after End. Transfers of a lower priority are then canceled and
+// keep no file, until a transfer to this peer succeeds or fails for another reason. The caller must
+// close the returned snapshots.
 func (s *Shipper) ReclaimSpace(to raft.NodeID) (unpinned []*storage.Outgoing) {
 	if !slices.Contains(s.catchingUp, to) {
-		return nil // no further attempt may follow
+		return nil // the transfer might never be retried, so reserve no space for it
 	}
 	s.needSpace = append(s.needSpace, to)
 	return s.unpin(s.mustLeaveSpace)

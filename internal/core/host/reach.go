@@ -13,7 +13,7 @@ import (
 
 const opReach = "reach"
 
-// reachMs is for how long the reply to a reachCall counts.
+// reachMs is how long the reply to a reachCall stays valid.
 const reachMs = 2000
 
 // reachCall is the body of a leader's poll, or of a follower's call to another voter. It exists

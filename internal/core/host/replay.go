@@ -11,10 +11,11 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Replay applies restored data to a new state, under the old cluster's configurations, because a
-// machine may depend on its members. It then replaces the configuration by the new cluster's, and
-// returns a snapshot of the result, with which the log begins. So consensus never sees an old
-// configuration, and nodes with empty directories get the data as they get any snapshot.
+// Replay applies restored data to a new state. It does so under the old cluster's configurations,
+// because a state machine may depend on who the members are. It then replaces the configuration by
+// the new cluster's, and returns a snapshot of the result, with which the new log begins. So Raft
+// never sees an old configuration, and nodes with empty directories receive the data as an ordinary
+// snapshot.
 func Replay(id storage.Identity, src storage.Source, state *statemachine.State) (
 	meta raft.SnapshotMeta, frozen io.WriterTo, err error,
 ) {
@@ -87,7 +88,8 @@ func (a *Applier) load(src storage.Source) error {
 
 // scan passes the commands of src to State.Foresee, so that the machine can look ahead before they
 // are applied. If src has neither a snapshot nor the name of its service, only its commands show
-// which service it belongs to. scan then returns an error if most of the first ones are foreign.
+// which service it belongs to. scan then returns an error if the machine does not recognize most of
+// the first commands.
 func (a *Applier) scan(src storage.Source) error {
 	const enough = 1000 // commands
 	own, foreign := 0, 0

@@ -10,14 +10,14 @@ import (
 // connection the relay resends the request, and the leader treats it as a new request. So before it
 // resends, the relay gets the leader's list of members, and applies the same rule.
 
-// waitedMs is the age from which a relayed dismissal counts as waiting. A younger dismissal may
-// only have been delayed by a leadership transfer, as when a script removes the leader and a
-// follower together.
+// waitedMs is the age from which a relayed dismissal (the removal or replacement of a member) is
+// checked before it is resent. A younger dismissal may only have been delayed by a leadership
+// transfer, as when a script removes the leader and a follower together.
 const waitedMs = 1000
 
 // resendCheck is the state of the check that a relay makes before it resends a dismissal.
 type resendCheck struct {
-	before  *members.Configuration // the applied configuration at the first send; nil before it
+	before  *members.Configuration // the applied configuration at the first send; nil until then
 	firstAt uint64                 // ms
 
 	// Whether a check has begun, and has passed, since the request was last sent.
@@ -40,8 +40,9 @@ func (r *adminRelay) needsResendCheck(h *Host) bool {
 		!c.hasPassed
 }
 
-// checkResend begins the check, unless it is in progress. If no list of members arrives, the
-// request times out.
+// checkResend begins to check whether another member was removed or replaced since the request was
+// first sent, unless that check is in progress. It needs the leader's list of members. If no list
+// arrives, the request times out.
 func (r *adminRelay) checkResend(h *Host) {
 	c := &r.resend
 	if c.hasBegun {
@@ -57,7 +58,7 @@ func (r *adminRelay) checkResend(h *Host) {
 			c.hasPassed = true
 		case r.begun == 0:
 			r.reply = new(refusal.Reply())
-		default: // an earlier call is unanswered
+		default: // a leader may have begun an earlier copy, so the outcome is unknown
 			r.reply = new(r.unanswered(refusal.Code, "another member was removed or replaced meanwhile"))
 		}
 	})

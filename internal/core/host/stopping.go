@@ -14,9 +14,10 @@ import (
 // leave one at a time. A voter that has decided to stop keeps calling, so that a new leader learns
 // of it.
 //
-// Each wait has a health.Tracker of its own. So the other voters must also have all entries that
-// were committed when the wait began. After a burst of writes, a slow voter may need much longer
-// than a few seconds for that.
+// Each wait has a health.Tracker of its own, and a new Tracker requires all entries that are
+// committed at its first call. So the other voters must also have all entries that were committed
+// when the wait began. After a burst of writes, a slow voter may need much longer than a few
+// seconds for that.
 //
 // From cluster version 9 on, a leader that is to stop also asks its followers which voters they
 // reach (reach.go).
@@ -29,14 +30,14 @@ import (
 const (
 	opStop = "stop"
 
-	stopCallMs = 100 // between two stop calls
+	stopCallMs = 100 // the time between two of a voter's requests for permission to stop
 	// noticeMs is how long a leader remembers a stop call.
 	noticeMs = 2000
-	// stopGraceMs is how long a new leader allows no voter to stop, because it has yet to receive the
-	// stop calls. A wait that is no longer than this causes no warning.
+	// stopGraceMs is how long a new leader allows no voter to stop, because it has yet to learn which
+	// voters are already stopping. A voter also warns of its wait only after this time.
 	stopGraceMs = 500
-	// cutOffStopMs is added to two election timeouts. A voter that has not reached a majority for
-	// that long does not wait.
+	// A voter stops without further waiting once it has not reached a majority for two election
+	// timeouts plus cutOffStopMs.
 	cutOffStopMs = 1000
 )
 
@@ -53,12 +54,12 @@ type stopState struct {
 	step       stopStep
 	onDecided  func()
 	askedAt    uint64 // ms
-	majorityAt uint64 // ms; when this node last reached a majority, with 3 voters (see waitingHelps)
+	majorityAt uint64 // ms; when this node last reached a majority of 3 or more voters
 	verdict    health.StopVerdict
 	tracker    health.Tracker // used if this node leads, or before cluster version 8
 
 	leader raft.NodeID // the receiver of the stop calls
-	callID uint64      // shared by all calls to leader, as a reply may take several stopCallMs
+	callID uint64      // the same for all calls to one leader, so that late replies count
 	nextAt uint64      // ms
 
 	isListing bool // before cluster version 8: a list of members is on its way
@@ -104,7 +105,8 @@ func (h *Host) StopWait() *health.StopVerdict {
 	return new(h.stop.verdict)
 }
 
-// advanceStop continues a stop, at each tick.
+// advanceStop runs at each tick. While this node waits to stop, it asks the leader for permission.
+// Once the node has decided to stop, it keeps the leader informed of that.
 func (h *Host) advanceStop(s *raft.Status) {
 	own := &h.stop
 	if own.step == stopWaiting && !h.waitingHelps(s) {
@@ -138,8 +140,9 @@ func (h *Host) advanceStop(s *raft.Status) {
 	}
 }
 
-// waitingHelps reports whether this node is one of at least three voters, and has recently reached
-// a majority. A running learner that is due to be promoted counts as one of the three.
+// waitingHelps reports whether waiting before a stop can preserve the majority. It can if this node
+// is one of at least three voters, and has recently reached a majority. A running learner that is
+// due to be promoted counts as one of the three.
 func (h *Host) waitingHelps(s *raft.Status) bool {
 	listed, running := 0, 0
 	for _, id := range s.Members.All() {
@@ -200,7 +203,8 @@ func (h *Host) onStopCall(from raft.NodeID, call stopCall, reply func(health.Sto
 		notice.step = stopDecided
 	}
 	if s := h.replica.Status(); !call.Decided && s.Role == raft.Leader {
-		verdict := health.StopVerdict{MayStop: true} // an earlier permission may have been lost
+		// If the voter was already allowed to stop, repeat that reply, which may have been lost.
+		verdict := health.StopVerdict{MayStop: true}
 		if notice.step == stopWaiting {
 			verdict = h.judgeStop(&s, from, &notice.tracker)
 		}
