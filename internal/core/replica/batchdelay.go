@@ -16,10 +16,11 @@ const (
 	minDelayedBatch = 8
 )
 
-// batchDelay is the wait for the next requests of the clients that have just been answered.
+// batchDelay holds back the next entry or round of reads, until the clients that have just been
+// answered have sent their next requests.
 type batchDelay struct {
-	until    uint64 // monotonic ms; 0: there have been no replies since the last requests left
-	expected int    // the number of requests that were in progress, answered or waiting
+	until    uint64 // when the delay ends, in monotonic ms; 0: no delay has begun
+	expected int    // how many requests to wait for: those just answered, plus those queued
 }
 
 func newBatchDelay(now uint64, expected int) batchDelay {
@@ -34,8 +35,8 @@ func (d batchDelay) missing(now uint64, arrived int) int {
 	return max(0, min(d.expected, maxHeld)-arrived)
 }
 
-// endBatchDelay ends the delay, and records whether the leader is busy. It is called when an entry
-// has been proposed.
+// endBatchDelay is called when an entry has been proposed. It ends the batching delay, and records
+// whether the leader is busy, which means that this entry has closely followed the previous one.
 func (r *Replica) endBatchDelay() {
 	l := r.lead
 	followsCommit := l.delay.until != 0 && r.now < l.delay.until+maxBatchDelayMs
@@ -43,7 +44,8 @@ func (r *Replica) endBatchDelay() {
 	l.delay = batchDelay{}
 }
 
-// hasJustCommitted reports whether this node leads, and is within the time of a batching delay.
+// hasJustCommitted reports whether this node leads, and has committed an entry within the last
+// maxBatchDelayMs without proposing another since.
 func (r *Replica) hasJustCommitted() bool {
 	return r.lead != nil && r.now < r.lead.delay.until && !r.draining
 }
@@ -60,7 +62,7 @@ func (r *Replica) missingRequests() int {
 	return r.lead.delay.missing(r.now, r.origin.unsent.len())
 }
 
-// missingReads returns how many more reads the next round waits for.
+// missingReads returns how many more reads must arrive before the next ReadIndex request is sent.
 func (r *Replica) missingReads() int {
 	if r.pace.roundTrip.isIOBound() {
 		return 0

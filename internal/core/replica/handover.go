@@ -30,7 +30,7 @@ func (r *Replica) handOver() {
 	quiet := int(r.config.RetryMs / max(1, r.config.TickMs))
 	able := slices.DeleteFunc(slices.Clone(s.Progress), func(p raft.Progress) bool {
 		peer := l.peers[p.ID]
-		// A peer may have been stuck ever since its last report.
+		// Assume the worst: the peer's applier may have hung ever since its last report of its lag.
 		mayBeBehind := r.exceeds(peer.lagMs+r.now-max(l.since, peer.reportedAt), 1)
 		return p.ID == r.config.ID || !s.Members.IsVoter(p.ID) || p.QuietTicks > quiet ||
 			peer.space >= needed || mayBeBehind || r.space.own < api.SpaceLow && r.keptPace(peer)
@@ -38,8 +38,9 @@ func (r *Replica) handOver() {
 	if len(able) == 0 || !r.prepareTransfer() {
 		return
 	}
-	// Prefer the voter that was offered the leadership longest ago. A voter may refuse because it is
-	// behind, and before api.LagSince it does not report its lag.
+	// Prefer the voter that was offered the leadership longest ago, so that the voters are tried in
+	// turn. A voter may refuse because it is behind, and before api.LagSince the leader cannot know
+	// that, because voters do not report their lag.
 	best := slices.MaxFunc(able, func(a, b raft.Progress) int {
 		return cmp.Or(cmp.Compare(l.peers[b.ID].offeredAt, l.peers[a.ID].offeredAt),
 			cmp.Compare(a.Match, b.Match))

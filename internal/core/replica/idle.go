@@ -6,8 +6,8 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // time until, in monotonic ms, and that there is no other input. Call it after Ready has returned
 // false.
 //
-// Each timer of the replica must be covered here: either its time bounds until, or the work that it
-// runs for makes the result 0.
+// Each timer of the replica must be covered here: either until is no later than the timer, or
+// IdleTicks returns 0 while the timer has work to do.
 func (r *Replica) IdleTicks() (ticks int, until uint64) {
 	if !r.Idle() || r.Sleep() != (Sleep{}) || r.applied < uint64(r.Status().LastIndex) ||
 		r.lag.step.index != 0 || max(r.space.own, r.space.cluster) != api.SpaceEnough {

@@ -26,21 +26,22 @@ import (
 // only one with the whole log.
 const deferElections = 4
 
-// maxReportMs is the longest interval between a member's reports (api.ReadAsk). After a snapshot
-// the leader waits for the member's next report, and the leader's election timeout may be much
-// shorter than the member's.
+// maxReportMs is the longest interval between a member's reports to the leader (api.ReadAsk). The
+// interval otherwise follows the member's election timeout, which may be much longer than the
+// leader's. The leader would then wait too long for the first report after a snapshot.
 const maxReportMs = 1000
 
 // lag tracks how long the applier's work has been waiting. It counts ticks, and not ms, so that a
 // process that was paused does not find itself lagging.
 type lag struct {
 	ticks      uint64
-	marks      []lagMark // for entries that could be applied, but are not yet; oldest first
-	step       lagMark   // the applier's step in progress, if its index is not 0
+	marks      []lagMark // for committed, durable entries not yet applied; oldest first
+	step       lagMark   // the applier's current piece of work; index 0 if it is idle
 	leaderless uint64    // ticks since a leader was known
 }
 
-// lagMark records when an entry, or a step of the applier, began to wait.
+// lagMark records the tick at which an entry began to wait for the applier, or at which the applier
+// began a piece of work.
 type lagMark struct{ index, tick uint64 }
 
 // tick counts a tick, and records that the log can now be applied up to the index applicable.
@@ -56,7 +57,7 @@ func (l *lag) tick(applicable, applied uint64) {
 	}
 }
 
-// applied drops the marks up to an index.
+// applied forgets the entries up to an index, which have been applied and no longer wait.
 func (l *lag) applied(index uint64) {
 	l.marks = slices.DeleteFunc(l.marks, func(m lagMark) bool { return m.index <= index })
 }
@@ -73,8 +74,9 @@ func (l *lag) waited() uint64 {
 	return l.ticks - since
 }
 
-// SetApplying reports which step the applier is in, by a number that is new for each step, or 0 if
-// it is idle. Call it before each Tick. It reveals a hang while no entry waits.
+// SetApplying records which piece of work the applier is executing: step is a number that is new
+// for each piece, or 0 if the applier is idle. Call it before each Tick. An unchanged number
+// reveals a hang even if no entry is waiting.
 func (r *Replica) SetApplying(step uint64) {
 	if l := &r.lag; step != l.step.index {
 		l.step = lagMark{step, l.ticks}
@@ -118,9 +120,10 @@ func (r *Replica) sharedLag(p peer) uint64 {
 	return max(p.sharedLagMs, min(p.lagMs, r.LagMs()))
 }
 
-// keptPace reports whether work that has also delayed the peer p explains this leader's lag. With T
-// for Config.ApplyTimeoutMs, the leader's lag may be twice the shared lag (see sharedLag) plus T,
-// but at most 6T more than the shared lag.
+// keptPace reports whether this leader's lag is explained by a long request that has also delayed
+// the peer p, so that p would not be a better leader. The measure is the lag that both have had at
+// the same time (sharedLag). With T for Config.ApplyTimeoutMs, the leader's lag may be twice that
+// shared lag plus T, but at most 6T more than the shared lag.
 func (r *Replica) keptPace(p peer) bool {
 	shared, timeout := p.sharedLagMs, r.config.ApplyTimeoutMs
 	return r.leads() && shared > 0 && r.LagMs() <= shared+min(shared, 5*timeout)+timeout
@@ -156,10 +159,11 @@ func (r *Replica) IsReplaying() bool {
 	return r.applied < uint64(max(s.SnapshotIndex, min(r.loaded, s.Commit)))
 }
 
-// withholdsReports reports whether this node sends the leader no api.ReadAsk: it is replaying, or
-// it has no vote, and has not applied the log up to its latest committed configuration. The leader
-// then does not count it as available, and does not promote it. The node cannot report a lag
-// instead, because it may not have applied the cluster version either.
+// withholdsReports reports whether this node must send the leader no report (api.ReadAsk) yet. That
+// is so while a follower replays its log, and while a learner has not applied its latest committed
+// configuration. Without reports, the leader does not count the node as available, and does not
+// promote it. The node cannot report a high lag instead, because it may not yet have applied the
+// cluster version that allows that field.
 func (r *Replica) withholdsReports() bool {
 	s := &r.status
 	isNewLearner := r.applied < uint64(min(s.MembersIndex, s.Commit)) &&
@@ -177,9 +181,10 @@ func (r *Replica) ReportedAt(id raft.NodeID) uint64 {
 	return r.lead.peers[id].reportedAt
 }
 
-// IsReporting reports whether a member has sent this leader an api.ReadAsk since its connection
-// last broke. The interval of the reports depends on the member's election timeout, so a report
-// expires only if the member may have begun to restore a snapshot since.
+// IsReporting reports whether a member has sent this leader a report (api.ReadAsk) since its
+// connection last broke. A report normally does not expire, because the leader does not know the
+// member's election timeout, which sets the interval of the reports. It expires only if the member
+// was sent a snapshot, and so may be busy restoring it.
 func (r *Replica) IsReporting(id raft.NodeID) bool {
 	const missedReports = 8
 	r.observe()
@@ -201,8 +206,8 @@ func (r *Replica) noteSnapshots() {
 	}
 }
 
-// replicatesTo reports whether a member takes this leader's entries, and so has acknowledged any
-// snapshot.
+// replicatesTo reports whether this leader is replicating entries to a member. If so, the member
+// has acknowledged any snapshot that it was sent.
 func (r *Replica) replicatesTo(id raft.NodeID) bool {
 	return slices.ContainsFunc(r.status.Progress, func(p raft.Progress) bool {
 		return p.ID == id && p.State == raft.ProgressReplicate

@@ -18,8 +18,8 @@ type latency struct {
 
 	typicalSum uint64 // typicalSamples times the moving average
 
-	// backoffUntil is RetryMs after the last sample that found isQueueing true. The first sample
-	// after that time resets it to 0.
+	// backoffUntil is when the backoff from pipelining ends: RetryMs after the last sample at which
+	// isQueueing was true. The first sample after that time resets it to 0.
 	backoffUntil uint64
 }
 

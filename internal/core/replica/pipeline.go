@@ -37,14 +37,14 @@ const (
 	// minSpacingMs is the shortest time between two entries in flight, unless the commits are
 	// network-bound. With less, another entry costs more than it saves.
 	minSpacingMs = 4
-	// maxWindow bounds the window. With a window of this size, a request waits for a sixteenth of a
-	// round trip on average.
+	// maxWindow is the most entries that may be in flight. They leave at even intervals over a round
+	// trip or a commit, so with this many, a request waits for a sixteenth of that time on average.
 	maxWindow = 8
 )
 
 // pace holds the latencies that a follower measures to its leader, or a leader to a majority.
 type pace struct {
-	roundTrip latency // of a ReadIndex request, which waits for no disk
+	roundTrip latency // the duration of a ReadIndex request, which waits for no disk
 	commit    latency // from a leader's entry to its commit, or from a follower's batch to its result
 }
 
@@ -56,8 +56,9 @@ func (p *pace) isNetworkBound() bool {
 	return p.commit.isIOBound() && p.commit.shortest() <= 2*(p.roundTrip.shortest()+1)
 }
 
-// isInBackoff reports whether the commits were queueing within the last RetryMs. Pipelining costs
-// CPU time, so without a backoff it would resume at once, and keep the CPUs at their limit.
+// isInBackoff reports whether commits were slowed by queues, usually at busy CPUs, within the last
+// RetryMs. Pipelining is reduced for that time. It costs CPU time itself, so if it resumed as soon
+// as the queues were gone, it would keep the CPUs at their limit.
 func (p *pace) isInBackoff() bool { return p.commit.backoffUntil != 0 }
 
 // isOverdue reports whether an entry or batch has been in flight for over twice the shortest

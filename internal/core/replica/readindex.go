@@ -20,7 +20,7 @@ type ask struct {
 // readRound is one confirmation of the leadership that is in progress in the engine. It serves all
 // ReadIndex requests that were waiting when it began.
 type readRound struct {
-	id         uint64 // this node's ID for the first attempt; 0: no round is in progress
+	id         uint64 // the read ID of the round's first attempt; 0: no round is in progress
 	asks       []ask
 	askedAt    uint64 // the time of the newest attempt
 	isRepeated bool
@@ -44,8 +44,9 @@ func (r *Replica) beginReadRound() {
 	}
 }
 
-// repeatReadRound retries the current round in the engine. The grant of any attempt ends the round,
-// because an earlier attempt may not be lost: the majority may just be far away.
+// repeatReadRound asks the engine again to confirm the leadership for the current round. A
+// confirmation of any attempt ends the round, because an earlier attempt need not be lost: the
+// majority may just be far away.
 func (r *Replica) repeatReadRound() {
 	round := &r.lead.round
 	round.askedAt = r.now
@@ -75,7 +76,7 @@ func (r *Replica) onReadAsk(from raft.NodeID, m api.ReadAsk) {
 		r.touched = true
 	}
 	if r.isConfirmedByAsker(from, raft.Term(m.Term)) {
-		r.observe() // the answer has the cluster's space, which the report may have changed
+		r.observe() // update the cluster's disk space from this report, for the answer
 		r.answerAsk(ask{from: from, id: id}, r.status.Commit, l.flightIndex())
 		return
 	}
@@ -105,8 +106,9 @@ func (r *Replica) onReadGrants(grants []raft.ReadGrant) {
 		if l == nil || l.round.id == 0 || g.ID < l.round.id {
 			continue // the grant is for a past leadership, or for an earlier round
 		}
-		// An entry that was in flight when the round began may have been committed since. Neither g.Index
-		// nor the current flightIndex would cover it, so the round's flight counts too.
+		// The answer names the newest entry in flight. An entry that was in flight when the round began
+		// may have been committed since. It would then be above g.Index, and missing from flightIndex, so
+		// also use the index that was recorded when the round began.
 		asks, flight := l.round.asks, max(l.round.flight, l.flightIndex())
 		if !l.round.isRepeated {
 			r.sample(&r.pace.roundTrip, l.round.askedAt)

@@ -18,7 +18,7 @@ const retryMaxFactor = 16
 type batchAsks struct {
 	firstID   uint64 // the ID of the first api.BatchAsk; 0: none was sent
 	isMissing bool   // the leader has answered that it does not hold the batch
-	commit    uint64 // the leader's commit index at that time
+	commit    uint64 // the leader's commit index in its answer that the batch is missing
 }
 
 // rerouteBatches marks all unfinished batches for resending, after a change of leader or term.
@@ -35,9 +35,9 @@ func (o *origin) resendAll() {
 	o.batchAsks = batchAsks{}
 }
 
-// retryBatches asks about a follower's oldest batch, or marks its unfinished batches for resending,
-// if no result has arrived within the backoff. A leader needs no such timer, because its batches
-// are in its own log.
+// retryBatches acts if a follower has had no result within the backoff. It asks the leader whether
+// it has the oldest batch, or marks all unfinished batches for resending. A leader needs no such
+// timer, because its batches are in its own log.
 func (r *Replica) retryBatches() {
 	o := &r.origin
 	hasRemoteLeader := r.route.leader != 0 && r.route.leader != r.config.ID

@@ -7,7 +7,7 @@ const skipMarginMs = 5
 // Skip records a call of SkipTime, for HasFollowed.
 type Skip struct {
 	logTime   uint64 // in ms, after the skip
-	lastIndex uint64 // of the last entry that was stamped before the skip
+	lastIndex uint64 // the index of the last entry that was stamped before the skip
 }
 
 // MaySkipTime reports whether this node leads a cluster of one. The clocks of other members would
@@ -25,8 +25,8 @@ func (r *Replica) SkipTime(ms uint64) Skip {
 	return Skip{logTime: r.clock.read(r.now), lastIndex: uint64(r.Status().LastIndex)}
 }
 
-// HasFollowed reports whether the applied state has handled every deadline that the skip s has
-// passed. Expiry is spread over entries, so that can take many entries.
+// HasFollowed reports whether the applied state has handled every deadline that became due through
+// the time skip s. Each entry handles only some deadlines, so that can take many entries.
 func (r *Replica) HasFollowed(s Skip) bool {
 	return r.applied >= s.lastIndex && (r.due == 0 || r.due > s.logTime+skipMarginMs)
 }

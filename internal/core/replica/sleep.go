@@ -9,8 +9,8 @@ const maxHeld = 4096
 // wake-ups. All other inputs, and every tick, must be passed on at once, along with the queued
 // inputs. Only an idle replica can do without ticks: see IdleTicks.
 type Sleep struct {
-	Writes int    // nothing happens until this number of writes has been submitted
-	Reads  int    // the same for linearizable reads
+	Writes int    // the host may queue new writes until it has this many
+	Reads  int    // the host may queue new linearizable reads until it has this many
 	Until  uint64 // call Ready again at this time, in monotonic ms; 0: at the next tick
 }
 

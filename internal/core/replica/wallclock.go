@@ -19,24 +19,27 @@ import (
 // monotonic clock was 0.
 
 const (
-	calendarMs    = 1000 // by how much the log's wall clock may be off
-	ownClockMs    = 500  // within this of the majority's time, a leader uses its own, exact clock
+	calendarMs = 1000 // by how much the log's wall clock may be off
+	// ownClockMs is how close a leader's own clock must be to the majority's time for the leader to
+	// use it. Its own clock is exact, whereas the majority's time is only known within bounds.
+	ownClockMs    = 500
 	skewWarningMs = 2000
 	clockPollMs   = 500
-	clockSampleMs = 3000 // for how long an answer counts
+	clockSampleMs = 3000 // how long a member's answer to a poll of its clock stays valid
 )
 
 // calendar holds this node's wall clock, and the log's wall clock.
 type calendar struct {
 	start uint64 // the Unix ms of log time 0, as of the last applied entry; 0: not known
-	zero  int64  // the zero of this node's wall clock
+	zero  int64  // the Unix ms on this node's wall clock at monotonic time 0
 	skip  int64  // ms that SkipTime has added to this node's clock
 	known bool
-	dated bool          // deadlines may depend on it: see statemachine.Expiry.UsesWallClock
-	skew  api.ClockSkew // as the current leader has measured it
+	dated bool          // deadlines may be wall-clock times (Expiry.UsesWallClock)
+	skew  api.ClockSkew // the furthest-off clock, as the current leader has measured it
 }
 
-// clockBounds is a lower and an upper bound of a wall clock's zero.
+// clockBounds is a lower and an upper bound of a wall clock's zero: the Unix ms that it showed when
+// this node's monotonic clock was 0.
 type clockBounds struct{ low, high int64 }
 
 var unknownClock = clockBounds{math.MinInt64 / 4, math.MaxInt64 / 4}
@@ -52,13 +55,13 @@ type clockSample struct {
 
 // clockPoll is a leader's knowledge of the members' wall clocks.
 type clockPoll struct {
-	samples  []clockSample // including the leader's own
+	samples  []clockSample // each member's latest clock reading, including the leader's
 	majority clockBounds
-	current  bool       // majority was computed from these samples
+	current  bool       // the field majority is up to date with samples
 	members  raft.Index // the index of the configuration for which majority was computed
 
 	began, nextAt uint64 // monotonic ms; nextAt is 0 before the first poll
-	ready         bool   // enough members have answered once
+	ready         bool   // enough members have answered for the leader to use their time
 	skewed        bool   // a clock was too far off at the previous poll
 }
 
@@ -114,8 +117,8 @@ func (r *Replica) usesMajorityClock() bool {
 	return r.calendar.known && max(r.version, r.lead.raised, r.raise()) >= api.MajorityClockSince
 }
 
-// awaitsClocks reports whether this leader must wait for its first poll. The log's clock may be
-// unset, or behind by the length of an outage.
+// awaitsClocks reports whether this leader must still wait for its first poll of the members' wall
+// clocks. Until then the log's wall clock may be unset, or behind by the length of an outage.
 func (r *Replica) awaitsClocks() bool { return !r.lead.clocks.ready && r.usesMajorityClock() }
 
 // pollClocks updates the majority's time, and asks the members again when that is due.
@@ -134,7 +137,9 @@ func (r *Replica) pollClocks() {
 	p.record(clockSample{clockBounds{r.calendar.zero, r.calendar.zero}, r.config.ID, r.now, r.now})
 	p.computeMajority(r.status.Members)
 	p.members = r.status.MembersIndex
-	// If the first quorum disagrees, the other members get a little time to decide.
+	// The poll is ready once the bounds of the majority's time are narrow. If a quorum has answered
+	// but its clocks disagree, wait half a RetryMs for further members, whose answers may narrow the
+	// bounds.
 	p.ready = p.ready || p.majority.isNarrow() ||
 		p.majority.low != unknownClock.low && r.now-p.began >= r.config.RetryMs/2
 	if !due {
@@ -190,12 +195,14 @@ func (r *Replica) updateSkew() {
 	p.skewed, r.calendar.skew = skewed, worst
 }
 
-// logZero returns the zero of the log's wall clock. stamp is the current log time.
+// logZero returns the Unix ms that the log's wall clock would have shown when this node's monotonic
+// clock was 0. stamp is the current log time.
 func (r *Replica) logZero(stamp uint64) int64 {
 	return int64(cmp.Or(r.lead.calendar, r.calendar.start)+stamp) - int64(r.now)
 }
 
-// trustedClock returns the bounds to which this leader corrects the log's wall clock.
+// trustedClock returns the bounds of the time that this leader takes to be right. It corrects the
+// log's wall clock to lie within them.
 func (r *Replica) trustedClock() clockBounds {
 	own, b := r.calendar.zero, r.lead.clocks.majority
 	switch {
@@ -223,7 +230,7 @@ func (r *Replica) correction(stamp uint64, lagMs int64) uint64 {
 		return 0
 	}
 	start := uint64(max(1, zero+int64(r.now)-int64(stamp)))
-	if start == cmp.Or(r.lead.calendar, r.calendar.start) { // it cannot go further back than 1970
+	if start == cmp.Or(r.lead.calendar, r.calendar.start) { // no change: start is clamped at 1970
 		return 0
 	}
 	return start
