@@ -2,17 +2,18 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// Every replica holds every reply: in the session of the node that took the request, and in the
-// deduplication table. A small command can have a very long reply, so the long replies of a metered
-// machine are held as ropes, which share equal content. Hashes, snapshots and the size that is
-// counted for a reply do not depend on the form in which it is held.
+// Every replica holds every reply: in the session of the node that took the request and, if the
+// request has a key or a client session, in the deduplication table. A small command can have a
+// very long reply, so the long replies of a machine with Metering are held as ropes, which share
+// equal content. Hashes, snapshots and the size that is counted for a reply do not depend on the
+// form in which it is held.
 
 const (
 	// longReply is the length above which a reply of a metered machine is held as a rope.
 	longReply = 64 << 10
 
-	// MaxDeliveredBytes bounds the reply of a metered machine that is handed to a caller. A
-	// longer one is delivered only if Metering.WithheldReply allows it.
+	// MaxDeliveredBytes is the longest reply that a caller gets from a machine with Metering. For a
+	// longer reply the caller gets the substitute from Metering.WithheldReply, unless that is nil.
 	MaxDeliveredBytes = 32 << 20
 )
 
@@ -97,8 +98,8 @@ func (d *delivery) result(r api.Result) api.Result {
 	return r
 }
 
-// results converts stored results for their callers. It returns the slice stored itself if none of
-// them has a rope.
+// results converts stored results for their callers. If none of them has a rope, it returns its
+// argument, and not a copy.
 func (d *delivery) results(stored []api.Result) []api.Result {
 	for i := range stored {
 		if stored[i].Rope != nil {

@@ -2,13 +2,14 @@ package statemachine
 
 import "github.com/drystone-store/drystone/internal/core/api"
 
-// A node that is out of space keeps writes out of the log, which is where duplicates are detected.
-// An api.DuplicateQuery detects them without the log, so that a retry still gets its stored reply.
+// Duplicates are normally detected when the log is applied, but a node that is out of space keeps
+// writes out of the log. An api.DuplicateQuery detects them without the log, so that a retry still
+// gets its stored reply.
 
 // EncodeDuplicateQuery returns the api.DuplicateQuery for a request. The query is a batch that
 // holds the request, with a fingerprint in place of its command. If the request's key is a
-// node-assigned ID, its shortPrint also replaces its serial. ignoredBits is explained at
-// Deduplication.
+// node-assigned ID, the field Serial carries the command's shortPrint, for comparison with the
+// original write. ignoredBits is explained at Deduplication.
 func EncodeDuplicateQuery(r api.Request, ignoredBits byte) []byte {
 	var print fingerprint
 	if r.Identity.Key != "" || r.Identity.Session != 0 {
@@ -39,7 +40,8 @@ func (s *State) duplicate(query []byte) api.Fate {
 		result, found = s.recallInSession(r, print, s.clients.find(id.Session, id.Scope))
 	}
 	switch {
-	case !found, result.Code == api.CodeWindowFull: // the request's Ack may move the window
+	// A full session window is not final: in the log, the request's own Ack may move the window.
+	case !found, result.Code == api.CodeWindowFull:
 		return api.Fate{State: api.FateAbsent}
 	case result.Outcome == api.Applied:
 		return api.Fate{State: api.FateApplied, Result: result}

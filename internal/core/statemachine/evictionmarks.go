@@ -11,7 +11,7 @@ import (
 type evictionMark struct {
 	node, boot uint64
 	serial     uint64 // the highest serial that was evicted
-	storedAt   uint64 // log time of the newest evicted result; the mark's retention starts then
+	storedAt   uint64 // log time of the newest evicted result; the mark expires with it
 }
 
 func (m evictionMark) hash() uint64 {

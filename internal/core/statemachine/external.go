@@ -7,8 +7,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// External is the part of a Machine whose data is durable in files of its own. Its node's
-// snapshots only refer to that data. Snapshot still returns all of it, for other nodes and backups.
+// External is implemented by a Machine that keeps its data durable in files of its own. The
+// snapshots on its node's disk hold only a reference to that data. Machine.Snapshot still returns
+// all of the data, for other nodes and backups.
 type External interface {
 	// Flush makes the commands so far durable, and visible to queries.
 	Flush()
@@ -35,7 +36,8 @@ type External interface {
 var ErrExternalState = errors.New(
 	"the program's own files lack the state that this snapshot refers to")
 
-// ErrNotRestored means that a program has left a snapshot unread, so its state is incomplete.
+// ErrNotRestored means that a program was handed a snapshot in its loop over Log.Committed, but did
+// not read it, so the program's state is incomplete.
 var ErrNotRestored = errors.New("the loop over Log.Committed did not restore its state")
 
 // referenceBit is set in a snapshot's version byte if the snapshot holds a reference in place of

@@ -10,17 +10,18 @@ import (
 // backup. Its first entry (api.Entry.Lineage) makes sure that the new cluster does not reuse any
 // op, session or request ID that the old cluster gave out.
 
-// opJump is added to a restored cluster's op if the clock cannot raise it; see RestoredOp. Read as
-// microseconds, it is 72 minutes.
+// opJump is added to a restored cluster's op if the current time in microseconds is not above that
+// op; see RestoredOp. 2^32 microseconds are 72 minutes.
 const opJump = 1 << 32
 
 // RestoredOp returns the op with which a restored cluster continues after op. now is the leader's
 // time in microseconds since 1970 (api.Entry.MinOp).
 //
-// A cluster executes fewer than one op per microsecond, so its ops stay behind the clock, and the
-// value of now is above all ops that any earlier cluster gave out. Adding opJump can put the op
-// ahead of the clock, which breaks that rule for the next restore, so it is only the last resort.
-// Older cluster versions added it whenever the source was itself restored in the last 72 minutes.
+// A cluster executes fewer than one op per microsecond, so now is normally above all ops that any
+// earlier cluster gave out, and is a safe op to continue with. Adding opJump can put the op ahead
+// of the clock, and the next restore could then not rely on that. So opJump is only the last
+// resort. Older cluster versions also added it if the source cluster was itself restored in the
+// last 72 minutes.
 func (r Rules) RestoredOp(op, now uint64) uint64 {
 	if r.ClockOps && now > op {
 		return now
@@ -42,7 +43,7 @@ func (s *State) succeed(entry *api.Entry) {
 	if !s.rules.RetriesByID {
 		s.fences = nodeFences{}
 	}
-	s.hasScopedIDs = true // Restore also sets this for every snapshot that has a lineage
+	s.hasScopedIDs = true // to match a replica that restores a snapshot with a lineage
 	if s.traits.Succeed != nil {
 		defer s.wrapMachinePanic()
 		s.inMachine = true
@@ -52,9 +53,9 @@ func (s *State) succeed(entry *api.Entry) {
 	}
 }
 
-// keepOnlyOriginals rebuilds the kept table (kept.go) with only the old cluster's results that a
-// retry may ask for: the results of originals (retries.go). It takes them from the old table and
-// from the node sessions.
+// keepOnlyOriginals rebuilds the table of kept results (kept.go) for a restored cluster. It keeps
+// only the old cluster's results that a retry may ask for by request ID: those of writes without a
+// key or session (retries.go). It takes them from the old table and from the node sessions.
 func (s *State) keepOnlyOriginals() {
 	old := s.kept
 	s.kept = newKeptTable()
@@ -88,7 +89,7 @@ func (s *State) Recognize(data []byte) (own, foreign int) {
 	if s.traits.Recognizes == nil {
 		return 0, 0
 	}
-	entry, _ := api.DecodeEntry(data) // Apply reports a malformed entry
+	entry, _ := api.DecodeEntry(data) // ignore the error here, because Apply reports it later
 	for _, encoded := range entry.Batches {
 		b, _ := api.DecodeBatch(encoded)
 		for i := range b.Requests {

@@ -18,8 +18,7 @@ const (
 	// too until the batch's node acknowledges them, because every replica holds them in memory.
 	batchBudget = 32 << 20
 
-	// cheapCost is the cost that a command may still have when the batch's budget is spent, in
-	// addition to twice the command's length.
+	// Once the batch's budget is spent, a command may still cost cheapCost plus twice its own length.
 	cheapCost = 64 << 10
 
 	// entrySteps limits the sum of Outcome.Steps over an entry, including refused commands. The
@@ -61,9 +60,9 @@ func (s *State) mayRunLong(command []byte) bool {
 	return mayRunLong != nil && s.rules.LongCommands && mayRunLong(command)
 }
 
-// Shorten returns r with its command replaced by part, such as the first steps of a pipeline. The
-// allowance grows with a command's length, so Shorten raises MaxReply to keep the allowance the
-// same.
+// Shorten returns r with its command replaced by part, such as the first steps of a pipeline. A
+// shorter command would get a lower limit on its cost (Context.Allowance), so Shorten raises
+// MaxReply to keep that limit the same.
 func Shorten(r api.Request, part []byte) api.Request {
 	if r.MaxReply > 0 {
 		r.MaxReply = min(r.MaxReply+2*uint64(len(r.Command)-len(part)), math.MaxInt32)

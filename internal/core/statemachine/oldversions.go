@@ -49,7 +49,7 @@ func (s *State) upgradeFrom(oldVersion uint64) {
 }
 
 // dropClockFloor lets Context.SteadyNow go back once, if it is far ahead of the wall clock. Before
-// cluster version 6, a single leader with a wrong clock could cause that.
+// cluster version 6, a single leader with a wrong clock could push it ahead that far.
 func (s *State) dropClockFloor() {
 	const maxAheadMs = 3000
 	p := &s.point
@@ -61,7 +61,8 @@ func (s *State) dropClockFloor() {
 // raiseDefaultSteps replaces the former default of the setting MaxScriptSteps. Version 6 made
 // commands count more steps, so scripts that ran within that default need a higher limit.
 func (s *State) raiseDefaultSteps(oldVersion uint64) {
-	// Before api.ScriptsSince, a nonzero setting is always an operator's choice for a new cluster.
+	// If the cluster was older than api.ScriptsSince, a nonzero setting is an operator's choice from
+	// the cluster's creation. It then stays, even if it equals the former default.
 	steps := s.settings.MaxScriptSteps
 	if steps == 0 || steps == api.DefaultScriptSteps && oldVersion >= api.ScriptsSince {
 		s.settings.MaxScriptSteps = api.NewClusterSteps

@@ -52,8 +52,9 @@ type Offer struct {
 	Class  uint8  // which kind of request can use the data; see api.Wait.Class
 	Paused bool   // the queue is paused, so requests with api.Wait.Pausable stay asleep
 
-	// Limited means that the requests with api.Wait.Pausable can take only a part of the data. The
-	// field Room is then the number of such requests to wake, and Count applies only to the others.
+	// Limited means that the stack limits its deliveries, so the requests with api.Wait.Pausable can
+	// take only a part of the data. The field Room is then the number of such requests to wake, and
+	// Count applies only to the other requests.
 	Limited bool
 	Room    int
 }

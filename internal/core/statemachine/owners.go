@@ -7,20 +7,21 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A request ID that a node assigns (node.boot.serial) is easy to guess, and reveals the request's
-// reply. So from cluster version api.OwnersSince on, a node session records the scope that owns
-// each of its recent serials. It stores only the changes of scope, which costs nothing in a cluster
-// without tokens.
+// A request ID that a node assigns (node.boot.serial) is easy to guess, and can be used to look up
+// the request's reply. So from cluster version api.OwnersSince on, a node session records the scope
+// (the token name) that owns each of its recent serials. It stores only the changes of scope, which
+// costs nothing in a cluster without tokens.
 
-// ownerRun is a range of serials with one scope. It ends where the next run begins.
+// ownerRun is a range of consecutive request serials that one scope (token name) owns. It ends
+// where the next run begins.
 type ownerRun struct {
 	first uint64 // the first serial of the run
-	batch uint64 // the number of the batch that holds first
+	batch uint64 // the number of the batch that holds the run's first serial
 	scope string
 }
 
-// maxOwnerRuns is how many runs a node session keeps, unless it needs more to cover the results
-// that it still holds. Changing this constant needs a new cluster version.
+// maxOwnerRuns is how many ownerRuns a node session keeps, unless it needs more to know the owners
+// of the results that it still holds. Changing this constant needs a new cluster version.
 const maxOwnerRuns = 1024
 
 func (r ownerRun) hash() uint64 { return HashString(Mix(Mix(mixC, r.first), r.batch), r.scope) }
@@ -43,7 +44,7 @@ func (s *State) recordOwners(n *nodeSession, b *api.Batch) {
 		r := &b.Requests[i]
 		if owner := s.ownerOf(r); owner != last && r.Serial != 0 {
 			if deque.Len(&n.owners) == 0 {
-				n.addOwner(ownerRun{}) // all earlier serials are unscoped
+				n.addOwner(ownerRun{}) // all earlier requests were made without a token
 			}
 			n.addOwner(ownerRun{r.Serial, b.Number, owner})
 			last, s.hasScopedIDs = owner, true

@@ -16,9 +16,9 @@ import "github.com/drystone-store/drystone/internal/core/api"
 // is then an ordinary key. The exception is a kept result that was evicted early; see
 // evictionMarks.
 
-// shortPrint is the fingerprint of a write without a key or session. Every such write needs one, so
-// it is a cheap hash, and not a cryptographic one. It is 0 for all other requests, for refused
-// writes, and before api.RetryByIDSince.
+// shortPrint is the fingerprint of a write without a key or session. It is a cheap hash, and not a
+// cryptographic one, because it is computed for every such write. It is 0 for all other requests,
+// for refused writes, and before api.RetryByIDSince.
 type shortPrint uint64
 
 func shortPrintOf(kind api.RequestKind, command []byte, ignoredBits byte) shortPrint {
@@ -44,7 +44,8 @@ func (s *State) shortPrint(r *api.Request) shortPrint {
 	return shortPrintOf(r.Kind, command, s.traits.Deduplication.IgnoredBits)
 }
 
-// isOriginal reports whether a request's node-assigned ID is its idempotency key.
+// isOriginal reports whether r is a write without a key or session that can be retried, with its
+// node-assigned ID as the idempotency key.
 func (s *State) isOriginal(r *api.Request) bool {
 	return s.rules.RetriesByID && r.Identity.Key == "" && r.Identity.Session == 0 && r.Serial != 0
 }
@@ -59,7 +60,7 @@ func (s *State) originalOf(key keyID) (id nodeRequest, found bool) {
 	return id, found
 }
 
-// key returns the idempotency key of the request's retries.
+// key returns the request's ID as an idempotency key, which the retries of the request use.
 func (id nodeRequest) key() keyID {
 	return keyID{id.scope, api.RequestID{Node: id.node, Boot: id.boot, Serial: id.serial}.String()}
 }
@@ -73,22 +74,23 @@ func (s *State) recordOriginal(position int) {
 		s.fingerprints, s.hasRetryData = make([]shortPrint, len(b.Requests)), true
 	}
 	s.fingerprints[position] = s.shortPrint(r)
-	if r.Try { // its retry may be blocked at another node
+	if r.Try { // a blocking write: wake its retry, which may wait at another node
 		s.settledOriginal(nodeRequest{b.Node, b.Boot, r.Serial, r.Identity.Scope})
 	}
 }
 
-// settledOriginal calls reportResolved with the key of a request's retries, so that the node wakes
-// any retry that is blocked.
+// settledOriginal reports that the write with this node-assigned ID is resolved, so that the node
+// wakes any blocked retry that has the ID as its key.
 func (s *State) settledOriginal(id nodeRequest) {
 	if s.reportsWakeUps {
 		s.reportResolved(api.RequestID{Scope: id.scope, Key: id.key().key})
 	}
 }
 
-// fateOfOriginal returns the status of the original id, for a retry whose key has no row in the
-// deduplication table. The status is applied, fenced or forgotten, or absent if the retry would be
-// executed. With the status applied, it also returns the original's fingerprint, if there is one.
+// fateOfOriginal returns the status of the write with the node-assigned ID id. It is for a retry
+// that has this ID as its key, and has no row in the deduplication table. The status is applied,
+// fenced or forgotten, or absent if the retry would be executed. With the status applied, it also
+// returns the write's fingerprint, if there is one.
 func (s *State) fateOfOriginal(id nodeRequest) (api.Fate, shortPrint) {
 	if s.isForeign(id) {
 		return api.Fate{State: api.FateAbsent}, 0
@@ -105,8 +107,9 @@ func (s *State) fateOfOriginal(id nodeRequest) (api.Fate, shortPrint) {
 	return api.Fate{State: api.FateAbsent}, 0
 }
 
-// recallOriginal returns the result for the retry r, whose key has no row, from the status of its
-// original id: the stored reply, or a refusal. found is false if the retry is a new request.
+// recallOriginal looks up the write with the node-assigned ID id, for its retry r, which has no row
+// in the deduplication table. It returns the stored reply of that write, or a refusal. found is
+// false if r must be executed as a new request.
 func (s *State) recallOriginal(r *api.Request, id nodeRequest, print shortPrint) (
 	settled api.Result, found bool,
 ) {
@@ -122,16 +125,16 @@ func (s *State) recallOriginal(r *api.Request, id nodeRequest, print shortPrint)
 	switch {
 	case fate.State == api.FateAbsent:
 		return api.Result{}, false
-	case fate.State != api.FateFenced && stored == 0: // evicted, or the commands cannot be compared
+	case fate.State != api.FateFenced && stored == 0: // evicted, or stored without a fingerprint
 		return s.refuse(r, api.CodeReplyForgotten), true
 	}
 	return s.repeat(r, fate, stored == print), true
 }
 
-// recallRetry returns the result for the original r if a row exists under its ID as a key. If the
-// row is from an applied retry with the same command, r gets that reply. Any other row makes r fail
-// as fenced. If r's caller is still waiting, that row was not meant for r, and its node proposes r
-// again under a new ID.
+// recallRetry handles a write r whose retry has reached the log first, so that a row exists with
+// r's node-assigned ID as its key. If the row is from an applied retry with the same command, r
+// gets that reply. Any other row makes r fail as fenced. If r's caller is then still waiting, the
+// row was not meant for r, and r's node proposes r again under a new ID.
 func (s *State) recallRetry(r *api.Request, b *api.Batch) (settled api.Result, found bool) {
 	keyed := *r
 	keyed.Identity.Key = nodeRequest{node: b.Node, boot: b.Boot, serial: r.Serial}.key().key
@@ -155,10 +158,11 @@ func (s *State) fateWithRetries(id nodeRequest) api.Fate {
 	return fate
 }
 
-// retryFilter lets nearly all originals skip the lookup of their key. It summarizes those keys of a
-// table that are node-assigned IDs, by their highest serial. Retries have lower serials than the
-// new requests of the same boot, so new requests skip the lookup even while there are retries in
-// the table. The filter is not replicated: it may differ between replicas, but never misses a key.
+// retryFilter saves nearly all writes without a key from looking up whether their retry is already
+// in the deduplication table. It tracks the highest serial among the table's keys that are
+// node-assigned IDs. A retry has a lower serial than the new requests of the same boot, so new
+// requests skip the lookup even while there are retries in the table. The filter is not replicated:
+// it may differ between replicas, but never misses a key.
 type retryFilter [64]retryBucket
 
 type retryBucket struct{ keys, maxSerial uint64 }

@@ -14,16 +14,18 @@ const chunkRows = 64
 // struct can be changed while a snapshot reads the original.
 type rowChunk struct {
 	number uint64 // its key in keyRows.chunks
-	epoch  uint64 // keyTable.epoch of its owner; a table of a later epoch must copy it first
+	// epoch is the keyTable.epoch in which the chunk was created or copied. In a later epoch a
+	// snapshot shares the chunk, so the table must copy it before a change.
+	epoch uint64
 
 	// In these masks, bit i stands for the table's row with the order (sequence number)
 	// number*chunkRows + i.
-	packed uint64 // the rows in the slices below
-	live   uint64 // the packed rows that have not been removed
+	packed uint64 // a mask of the rows that are stored in this chunk, including removed rows
+	live   uint64 // a mask of the stored rows that have not been removed
 
 	rows    []packedRow
 	data    []byte // the scope, the key and a small reply of each row
-	large   []body // the other replies, which are shared with results
+	large   []body // the replies too large for data; results share their memory
 	garbage int    // the bytes of rows and data that belong to removed rows
 }
 
@@ -34,7 +36,7 @@ type packedRow struct {
 	start                            int // the row's offset in rowChunk.data
 	scopeBytes, keyBytes, replyBytes uint32
 	large                            uint8 // 1 + the index in rowChunk.large; 0: the reply is in data
-	place                            uint8 // the row's bit in the masks
+	place                            uint8 // the row's bit in rowChunk.packed and rowChunk.live
 }
 
 // packedRowBytes is the size of a packedRow.
@@ -58,7 +60,8 @@ func (c *rowChunk) row(place int) storedRow {
 	return storedRow{&c.rows[bits.OnesCount64(c.packed&(1<<place-1))], c}
 }
 
-// add appends a row. place is its bit in the masks, and must be above the places of all other rows.
+// add appends a row. place is the row's bit in c.packed and c.live, and must be above the places of
+// all other rows.
 func (c *rowChunk) add(place int, id keyID, idHash uint64, fields rowFields, reply body) storedRow {
 	p := packedRow{
 		rowFields: fields, idHash: idHash, start: len(c.data), place: uint8(place),
@@ -122,7 +125,7 @@ func (r storedRow) has(id keyID) bool {
 	return string(r.key()) == id.key && string(r.scope()) == id.scope
 }
 
-// reply returns the row's reply. A small one is a part of the chunk.
+// reply returns the row's reply. A small reply shares its memory with the chunk.
 func (r storedRow) reply() body {
 	if r.large > 0 {
 		return r.chunk.large[r.large-1]
@@ -130,7 +133,9 @@ func (r storedRow) reply() body {
 	return body{flat: r.data()[r.scopeBytes:][r.keyBytes:]}
 }
 
-// bytes returns the size with which the row counts against Settings.MaxRequestsBytes.
+// bytes returns the size with which the row counts against Settings.MaxRequestsBytes. For the rows
+// of idempotency keys, the State later replaces the fixed part, rowBytes, by
+// Rules.KeyOverheadBytes.
 func (r storedRow) bytes() uint64 {
 	return uint64(r.scopeBytes) + uint64(r.keyBytes) + uint64(r.reply().len()) + rowBytes
 }

@@ -10,15 +10,15 @@ type Rules struct {
 	Slots            bool // successive writes can reuse one stored reply's row; see slots.go
 	ScopedRequestIDs bool // a request ID belongs to the token that made the request; see owners.go
 	RetriesByID      bool // a request ID works as an idempotency key; see retries.go
-	IgnoresGuards    bool // a retry's guard may differ; see Deduplication.WithoutGuard
-	// KeyOverheadBytes is the fixed size that is counted for each stored reply, in addition to its
-	// idempotency key and its content.
+	IgnoresGuards    bool // a retry's conditions may differ; see Deduplication.WithoutGuard
+	// KeyOverheadBytes is the fixed size that is counted for each reply that is stored under an
+	// idempotency key, in addition to the key and the reply's content.
 	KeyOverheadBytes uint64
 
 	// Time.
 	Expiry      bool // each entry first handles the machine's expired deadlines
 	SteadyClock bool // Context.SteadyNow does not go back with the wall clock
-	ClockOps    bool // a restored cluster's op does not outrun the clock; see RestoredOp
+	ClockOps    bool // a restored cluster's op jumps to the current time; see RestoredOp
 
 	// Limits.
 	Metering           bool // a batch has a budget for the cost of its commands; see meter.go

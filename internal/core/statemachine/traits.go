@@ -41,9 +41,9 @@ type Traits struct {
 	// UsesScriptLimits means that the machine obeys api.Settings.MaxScriptSteps. A new cluster
 	// version may then raise the default of that setting.
 	UsesScriptLimits bool
-	// Succeed makes a restored cluster the successor of the cluster that wrote the backup. It is
-	// called at the first entry after the restore, once Context.Op has been raised. It returns the
-	// offers that its changes cause.
+	// Succeed adapts the machine's state when a restored cluster takes over from the cluster that
+	// wrote the backup. It is called at the first entry after the restore, once Context.Op has been
+	// raised. It returns the offers (wake-ups of blocked requests) that its changes cause.
 	Succeed func(ctx *Context) []Offer
 	// Recognizes reports whether a command is this machine's, and not another application's. It is
 	// called only for restored data that does not name its application.
@@ -60,7 +60,8 @@ type Traits struct {
 	// View freezes the data in constant time, for an export. Any goroutine may read the result.
 	View func(at Point) any
 
-	// The resources of a node. None of these traits may change what an entry does.
+	// The traits below concern a node's memory, disk and goroutines. None of them may change what an
+	// entry does.
 
 	// Frees reports whether a command adds no data. Only such commands are accepted while a disk or a
 	// heap is full. It must depend on the command alone, because other goroutines call it.
@@ -71,8 +72,9 @@ type Traits struct {
 	// its memory as it goes.
 	SnapshotOnce func() io.WriterTo
 	// SavedNothing reports whether the last Snapshot or Quota.Measure got no bytes from a program that
-	// has applied commands. Either the program's state is empty, or the program has failed to write
-	// it, so the node postpones that snapshot. Any goroutine may call SavedNothing.
+	// has applied commands. The program's state may be empty, but the program may also have failed to
+	// write it. The node cannot tell which, so it postpones that snapshot. Any goroutine may call
+	// SavedNothing.
 	SavedNothing func() bool
 	// Discard drops the data. Restore is called next.
 	Discard func()
@@ -110,9 +112,10 @@ type Expiry struct {
 	// Expire handles all deadlines up to Context.LogTime, and returns Outcome.ExtraOps and Offers. A
 	// machine with Metering may leave some deadlines to later entries, from cluster version 4 on.
 	Expire func(ctx *Context) Outcome
-	// UsesWallClock means that deadlines may also be wall-clock times (Context.Now). Log time stops
-	// while all nodes are down. So if any deadline exists, the leader appends an entry to correct the
-	// wall clock, and Expire runs at each correction.
+	// UsesWallClock means that deadlines may also be wall-clock times (Context.Now). The log's wall
+	// clock falls behind while all nodes are down, because log time stops then. So if any deadline
+	// exists, the leader appends an entry to correct the wall clock, and Expire runs at each
+	// correction.
 	UsesWallClock bool
 }
 
@@ -165,8 +168,8 @@ type Deduplication struct {
 type Prescan struct {
 	// Prefix selects the commands by their first bytes.
 	Prefix string
-	// Visit receives each selected command that is in the log at startup, or that arrives together
-	// with earlier entries. The command may never be committed.
+	// Visit receives each command with the Prefix early, if the command is in the log at startup or
+	// arrives together with earlier entries. Such a command might never be committed.
 	Visit func(command []byte)
 }
 
