@@ -8,8 +8,9 @@ import (
 )
 
 // Secure returns the document with two additions to each operation that requires a role: that role,
-// and the response 401. roleOf receives the method in upper case, and returns 0 for a route that
-// the node does not have. If optional is true, the node also serves callers without a token.
+// and the response 401, unless the operation has a response for 4XX. roleOf returns the role that a
+// route requires, or 0 if the node has no such route. It receives the method in upper case. If
+// optional is true, the node also serves callers without a token.
 func Secure(
 	document []byte, optional bool, roleOf func(method, path string) operation.Role,
 ) []byte {

@@ -26,7 +26,8 @@ func heapInterval(h health.Heap) time.Duration {
 	return smallHeapEvery
 }
 
-// watchHeap reports the size of the heap to the node until the server stops, and closes the guard.
+// watchHeap periodically reports the size of the heap to the node. When the server stops, it closes
+// guard and returns. shared is true if the node runs inside another program, and shares its heap.
 func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 	defer guard.Close()
 	interval := heapEvery
@@ -40,7 +41,7 @@ func (s *Server) watchHeap(guard *memory.Guard, shared bool) {
 			live, limit := guard.Usage(s.maxHeapBytes.Load())
 			s.heapBytes.Store(uint64(live))
 			heap := health.Heap{Live: live, Limit: limit, Shared: shared}
-			maxLive := s.node.SetHeap(heap) // 0 until the node has joined
+			maxLive := s.node.SetHeap(heap) // this limit is 0 until the node has joined a cluster
 			s.maxHeapBytes.Store(maxLive)
 			if next := heapInterval(heap); next != interval && maxLive > 0 {
 				interval = next

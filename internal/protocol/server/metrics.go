@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/metrics"
 )
 
-// scrape returns the text of /metrics, without the queues whose names do not begin with the prefix
-// of the caller's token. It implements web.Config.Metrics.
+// scrape returns the text of /metrics. It includes only the queues whose names begin with
+// tokenPrefix, the prefix to which the caller's token is limited. It implements web.Config.Metrics.
 func (s *Server) scrape(tokenPrefix string) []byte {
 	isHidden := func(q metrics.Queue) bool { return !strings.HasPrefix(q.Name, tokenPrefix) }
 	return s.metrics.Text(slices.DeleteFunc(s.queues.read(), isHidden)...)

@@ -26,8 +26,8 @@ func (s *Server) checkPeers() {
 	}()
 	poll := time.NewTicker(peerCheckEvery)
 	defer poll.Stop()
-	// accepted and tried are values of Keyring.PeerChanges: the last one that all peers accepted, and
-	// the last one that was tested.
+	// Keyring.PeerChanges counts the changes of the peer certificate and CAs. tried is that count at
+	// the last test, and accepted is the count at the last test that all peers accepted.
 	var accepted, tried uint64
 	for {
 		select {
@@ -43,7 +43,9 @@ func (s *Server) checkPeers() {
 		switch {
 		case problem == "":
 			s.warnings.Clear(warning.PeerRefusesCertificate, "")
-		case tried == changes: // at the first try, the peer may be about to load the same change
+		case tried == changes:
+			// Warn only from the second test of a change on. At the first test, the peer may be about to
+			// load the same change.
 			s.warnings.Set(warning.PeerRefusesCertificate, "", problem)
 		}
 		if tried = changes; allAccepted {

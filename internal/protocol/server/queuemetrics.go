@@ -15,7 +15,8 @@ import (
 const (
 	maxMetricQueues = 1000
 
-	// queueReadTimeout bounds a scrape's wait for the leader, and then its wait for the applier.
+	// queueReadTimeout limits each of the two waits in a scrape: first for the leader's log time, and
+	// then for the read of the local state.
 	queueReadTimeout = 750 * time.Millisecond
 	// queuePollEvery is how often the queues are read without a scrape, to update the warning
 	// TooManyQueues and the estimate of log time.
@@ -27,21 +28,24 @@ const (
 type QueueListing struct {
 	// Query encodes a read of at most limit queues whose names begin with prefix.
 	Query func(prefix string, limit int) []byte
-	// Decode returns the queues in the reply to such a read. It computes their ages as of logTime.
+	// Decode returns the queues in the reply to a read from Query. It computes their ages as of
+	// logTime.
 	Decode func(reply []byte, logTime uint64) []metrics.Queue
 }
 
-// queueReader reads the queues of Config.QueueMetrics. It is safe for concurrent use.
+// queueReader reads the metrics of the queues that Config.QueueMetrics selects. It is safe for
+// concurrent use.
 type queueReader struct {
 	server   *Server
 	listing  *QueueListing
 	prefixes []string                  // no prefix begins with an earlier one in the list
-	logStart atomic.Pointer[time.Time] // log time 0 on this node's monotonic clock
+	logStart atomic.Pointer[time.Time] // the instant on this node's clock at which log time was 0
 }
 
-// newQueueReader takes each value of --queue-metrics as a prefix, because a name may contain
-// commas. It also takes the parts between those commas, which are the only way to give several
-// prefixes in the environment. An empty part would select every queue, and is skipped.
+// newQueueReader returns a reader for the name prefixes in --queue-metrics. A value such as "a,b"
+// gives three prefixes. The whole value is one, because a name may contain commas. The parts "a"
+// and "b" are the others, because an environment variable has no other way to give several
+// prefixes. An empty part would select every queue, and is skipped.
 func newQueueReader(s *Server, c *Config) *queueReader {
 	r := &queueReader{server: s, listing: c.Queues}
 	var parts []string
@@ -52,8 +56,8 @@ func newQueueReader(s *Server, c *Config) *queueReader {
 			}
 		}
 	}
-	// The whole values come before their parts, so that the queues that match only a part cannot use
-	// up maxMetricQueues first.
+	// List the whole flag values before their comma-separated parts. Otherwise the queues that match
+	// only a part could use up maxMetricQueues first.
 	for _, prefixes := range [][]string{c.QueueMetrics, parts} {
 		for _, prefix := range slices.Sorted(slices.Values(prefixes)) {
 			if !hasAnyPrefix(prefix, r.prefixes) {
@@ -94,8 +98,8 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 	for i, prefix := range r.prefixes {
 		limit := maxMetricQueues + 1
 		for _, q := range queues {
-			// A queue that was found earlier and has this prefix too will be listed again and skipped, so it
-			// must not reduce the limit.
+			// Each queue found so far uses up one place of the limit. The exception is a queue that matches
+			// this prefix too: the query lists it again, and so counts it already.
 			if !strings.HasPrefix(q.Name, prefix) {
 				limit--
 			}
@@ -126,8 +130,8 @@ func (r *queueReader) read() (queues []metrics.Queue) {
 }
 
 // syncClock waits until the node has caught up with the leader, and returns the leader's log time,
-// which advances even while no entries are written. If no leader answers, it extrapolates from the
-// last answer. It returns 0 if there has never been one.
+// which advances even while no entries are written. If no leader answers in time, syncClock
+// extrapolates from the last answer. It returns 0 if no leader has ever answered.
 func (r *queueReader) syncClock(status *api.Status) uint64 {
 	if status.LeaderID != 0 && status.ClusterVersion >= api.TimedReadsSince {
 		ctx, cancel := context.WithTimeout(context.Background(), queueReadTimeout)

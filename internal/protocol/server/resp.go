@@ -16,22 +16,26 @@ import (
 type Protocol interface {
 	// Serve accepts connections until the listener fails. It returns nil after Shutdown.
 	Serve(net.Listener) error
-	// ServeSentinel is like Serve, for a second port that only directs clients to the port of Serve.
+	// ServeSentinel is like Serve, for a second port that acts only as a Redis Sentinel: it directs
+	// clients to the main port of a node.
 	ServeSentinel(net.Listener) error
 	// PrepareTransfer gets the clients ready for a planned change of the leader, and reports whether
 	// they are ready. It is called repeatedly, and must not block (see node.Config.PrepareTransfer).
 	PrepareTransfer() bool
-	// Stop moves the clients away before a planned stop, while the node still serves requests.
+	// Stop moves the clients to other nodes before a planned stop, while this node still serves
+	// requests.
 	Stop(ctx context.Context)
 	// Shutdown closes the listener and the connections. It waits for replies until ctx ends.
 	Shutdown(ctx context.Context)
 	// AuthFailures returns the port's counters of failed authentications.
 	AuthFailures() *gateway.AuthFailures
-	// Undelivered returns the number of popped items that were not delivered, by outcome.
+	// Undelivered returns the number of popped items that reached no client, by outcome: "returned" or
+	// "dropped".
 	Undelivered() map[string]uint64
-	// WaitingReturns returns the number of undelivered items that have not been put back yet.
+	// WaitingReturns returns the number of popped items that reached no client, and that the node has
+	// yet to put back.
 	WaitingReturns() uint64
-	// LimitRefusals returns the number of commands that a limit has refused, by limit.
+	// LimitRefusals returns, for each limit, the number of commands that were refused at that limit.
 	LimitRefusals() map[string]uint64
 }
 
@@ -44,7 +48,7 @@ type Port struct {
 	// AllowPlain is not set.
 	Plain     func()
 	HasTokens bool          // the node has a tokens file
-	Wait      time.Duration // Config.RESPWait
+	Wait      time.Duration // how long a command waits in an outage; see Config.RESPWait
 
 	Warnings *warning.Board
 	// MaxConnections returns the limit on the connections of all protocols together.

@@ -103,7 +103,7 @@ func (c *Config) ownHosts() []string {
 	}
 	var hosts []string
 	for _, host := range web.HostNames(all) {
-		host, _, _ = strings.Cut(host, "%") // a certificate has no IPv6 zones, and only ASCII
+		host, _, _ = strings.Cut(host, "%") // a certificate allows no IPv6 zone, and only ASCII
 		if !strings.ContainsFunc(host, func(r rune) bool { return r > '~' }) {
 			hosts = append(hosts, host)
 		}
@@ -117,7 +117,8 @@ func (c *Config) peerAddresses() []string {
 	return c.withHosts([]string{n.AdvertisePeer, n.Cluster[n.ID], n.PeerListen})
 }
 
-// candidateAddresses returns the peer addresses that may turn out to be this node's own.
+// candidateAddresses returns the addresses in --cluster, because the node may later find that any
+// of them is its own. It returns nil if the configuration states the node's peer address.
 func (c *Config) candidateAddresses() []string {
 	if c.Node.AddressSource == membership.AddressStated {
 		return nil
@@ -125,8 +126,9 @@ func (c *Config) candidateAddresses() []string {
 	return c.withHosts(slices.Clone(c.Node.Hints))
 }
 
-// withHosts returns those of the peer addresses that have the form host:port. If the program has
-// set its own Node.Dial, a peer address may be any string.
+// withHosts removes the peer addresses that do not have the form host:port from all, and returns
+// the rest. It checks them only if the program has set its own Node.Dial, with which a peer address
+// may be any string.
 func (c *Config) withHosts(all []string) []string {
 	if c.Node.Dial == nil {
 		return all
@@ -208,7 +210,8 @@ func (s *Server) CertificateExpiry() map[string]time.Time {
 	return s.keyring.Expiry()
 }
 
-// clientCAExpiry returns when the next of the clients' CAs expires, or zero if there are none.
+// clientCAExpiry returns the next expiry time among the CAs for client certificates, or zero if
+// there are no such CAs.
 func (s *Server) clientCAExpiry() time.Time {
 	if s.keyring == nil {
 		return time.Time{}

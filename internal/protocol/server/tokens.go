@@ -4,8 +4,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
 
-// tokensFile keeps the gateway's tokens equal to those in Config.Tokens. A nil *tokensFile stands
-// for a node without tokens.
+// tokensFile keeps the gateway's tokens up to date with the file that Config.Tokens names. A nil
+// *tokensFile stands for a node without tokens.
 type tokensFile struct {
 	*auth.TokensFile
 	apply func(auth.Tokens)

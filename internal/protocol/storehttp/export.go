@@ -47,7 +47,7 @@ func serveExport(x *web.Exchange) {
 		x.SetNumber("Drystone-Limited-Stacks", uint64(counts.Limits))
 	}
 	content := x.Gateway().Spool(&exportContent{moment, filter, x.Gateway()})
-	result.View = nil // drop this reference, so that the spool can free the frozen state
+	result.View = nil // let the frozen state be freed once content has finished with it
 	x.SendDownload(exportDownload, func(w io.Writer) error {
 		_, err := content.WriteTo(w)
 		return err
@@ -86,9 +86,9 @@ func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
 
 var errHeapFull = errors.New("the node's memory has become full")
 
-// heapWatcher is a writer that aborts an export when the heap becomes full, because the export's
-// frozen state keeps alive all data that has been overwritten since it began. If the heap was
-// already full when the export began, the export is not the cause, and continues.
+// heapWatcher is a writer that aborts an export when the heap becomes full. The export may be the
+// cause, because its frozen copy of the state keeps overwritten data in memory. If the heap has
+// been full ever since the export began, the export is not the cause, and continues.
 type heapWatcher struct {
 	to       io.Writer
 	gateway  *gateway.Gateway

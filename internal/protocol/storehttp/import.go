@@ -27,10 +27,11 @@ import (
 // This file serves imports, which a client sends as batches of parts (see package importer).
 //
 // In the reply to a batch, the field position is the number of parts of the input that the cluster
-// has applied. The parameter since is the op of an earlier reply. If an import of the same input
-// has finished after that op, nothing is applied, and the reply has "finished":true.
+// has applied. The parameter since is the op (write number) in an earlier reply. If an import of
+// the same input has finished after that op, nothing is applied, and the reply has "finished":true.
 //
-// A reply refers to parts by their number in the batch, starting at 1:
+// A check is a request to /v1/import/check, which reports what a batch would do. The following
+// reply fields refer to parts by their number in the batch, starting at 1:
 //
 //   - conflict: the first part that conflicts with an existing name, or 0.
 //   - changed: after a check: the first 10 parts that would replace an object or merge into one.
@@ -133,8 +134,9 @@ func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch,
 	b.Mode = importer.Mode(readChoice(&p, "mode", importModes))
 	b.Action = importer.Action(readChoice(&p, "action", importActions))
 	b.From, b.Since = p.Number("from", 0, 0, 1<<53), p.Number("since", 0, 0, math.MaxUint64)
-	// The prefix is a part of the ID, so that only a token that may write all names of an input can
-	// read or change its progress.
+	// All names in the input begin with this prefix, and the caller's token must allow it. The prefix
+	// is hashed into the import's ID, so only a token that may write all those names can read or
+	// change the import's progress.
 	prefix, e := x.Call.AuthorizePrefix(p.Text("prefix"))
 	if !p.OK() || !x.Check(e) {
 		return b, false
@@ -190,8 +192,8 @@ func describeImport(d *openapi.Document) {
 			s.Problems["409"] = openapi.ResponseRef("Conflict")
 		}
 		d.AddOperation(&o.Description, s)
-		// Set the request body by hand. With Signature.Body, AddOperation would also list the check,
-		// which is a read, as a GET.
+		// Set the request body by hand. AddOperation lists a read with a Signature.Body as a GET too, and
+		// /v1/import/check is a read that must be sent as a POST.
 		_, path := o.Path()
 		item, _ := d.Paths.Get(path)
 		item.Post.Tags = []string{"stacks", "keys"}

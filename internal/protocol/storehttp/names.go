@@ -21,9 +21,10 @@ func nameEncodingParser(encoding *string) webjson.Field {
 	return webjson.OneOf(nameEncoding, encoding, "base64", "")
 }
 
-// readWithNames is like readWithValues, for a condition or step of a transaction. names points to
-// the strings that the parsers in fields fill with names. If the JSON object has the field
-// name_encoding, readWithNames decodes these strings in place, and returns that field's value.
+// readWithNames is like readWithValues, for a condition or step of a transaction. The parsers in
+// fields store object names in the strings that names points to. If the JSON object has
+// "name_encoding":"base64", readWithNames decodes those strings in place. It returns the value of
+// name_encoding.
 func readWithNames(
 	r *webjson.Reader, names []*string, values *[][]byte, fields []webjson.Field,
 ) (encoding string, e *gateway.Error) {
@@ -65,7 +66,8 @@ func namesField(f operation.Field, names *[]string) webjson.Field {
 	}}
 }
 
-// decodeNameLists decodes and validates the fields that are lists of names.
+// decodeNameLists validates the fields that are lists of names. If encoding is "base64", it first
+// decodes the names in place.
 func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
 	for _, f := range fields {
 		names, ok := f.Value.(*[]string)
@@ -87,9 +89,10 @@ func decodeNameLists(fields []operation.Field, encoding string) *gateway.Error {
 	return nil
 }
 
-// readName reads the name in the path. If that is "-", the query parameter "name" replaces it, when
-// present. The names "." and ".." need this, because browsers and many HTTP libraries remove such
-// path segments, even if they are percent-encoded.
+// readName reads the object name in the path. If the path has "-" there and the query has the
+// parameter "name", it returns that parameter instead. The names "." and ".." must be sent this
+// way, because browsers and many HTTP libraries remove such path segments, even if they are
+// percent-encoded.
 func readName(x *web.Exchange) (string, bool) {
 	name, ok := x.Name(0)
 	if !ok || name != "-" {

@@ -122,7 +122,7 @@ func responseHeaders(o *execution.Operation) map[string]openapi.Header {
 	if o.RawIfAsked {
 		set("Vary", "Vary")
 	}
-	// A deleted key has no revision.
+	// An operation on one key returns its revision as the ETag, unless it deletes the key.
 	if o.Type == "key" && takesName(o) && !o.Frees && !execution.IsRedis(o) {
 		set("ETag", "RevisionHeader")
 	}

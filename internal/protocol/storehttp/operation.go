@@ -30,11 +30,11 @@ type parsedRequest struct {
 	waitMs   uint64
 	database uint64
 
-	nameEncoding string // the field name_encoding, for a list of names in the body
-	delays       int    // how many of the given fields are delays
+	nameEncoding string // "base64" if a list of names in the body is encoded that way
+	delays       int    // number of delay fields (delay_ms, delay, at) in the request
 	stepsVersion uint64 // the highest native.VersionOf among a transaction's steps
 
-	rawValue [1][]byte // backs values if the body is one value
+	rawValue [1][]byte // storage for values if the body is a single raw value
 	reply    execution.Reply
 	response response
 }
@@ -52,8 +52,8 @@ type form struct {
 	showsExpiry bool            // the reply has expires_in_ms, due_in_ms, oldest_ms or expiresInHeader
 }
 
-// newHandler returns the handler for an operation. The handler keeps its parsedRequests in a pool,
-// because it takes many allocations to build a form.
+// newHandler returns the handler for an operation. The handler reuses its parsedRequests through a
+// pool, because building their field lists and parsers (see form) takes many allocations.
 func newHandler(o *execution.Operation) web.Handler {
 	unused := sync.Pool{New: func() any { return newRequest(o) }}
 	return func(x *web.Exchange) {
@@ -105,8 +105,8 @@ func (q *parsedRequest) serve() {
 	var e *gateway.Error
 	q.reply, e = storeapi.Reply(&q.Call)
 	if o.Waits && q.Call.Result.Queried {
-		// The blocking write timed out, so the reply comes from the operation's Probe query, which found
-		// no item.
+		// The blocking write timed out and took no item, so the reply comes from the operation's Probe
+		// query. That query may still show a value, as in a paused queue, which the client must not get.
 		q.reply.Values = nil
 	}
 	// The header Drystone-Op holds the op (cluster-wide write number) of the last write that the
@@ -122,7 +122,7 @@ func (q *parsedRequest) serve() {
 
 // encode returns the encoded command or query. For most requests it allocates once.
 func (q *parsedRequest) encode() []byte {
-	size := 24 + len(q.name) // the kind, lengths and numbers rarely take more
+	size := 24 + len(q.name) // 24 bytes usually hold the command's kind, lengths and numbers
 	for _, v := range q.values {
 		size += binary.MaxVarintLen32 + len(v)
 	}
@@ -168,7 +168,9 @@ func (q *parsedRequest) readArgument() bool {
 
 func (q *parsedRequest) sendReply(r *execution.Reply) {
 	o := q.operation
-	if !o.Read { // only reads report a term, but a blocking write may have ended with a read
+	if !o.Read {
+		// Only reads report a term. The header is set on a blocking write that timed out, because its
+		// reply then comes from a read.
 		delete(q.Header(), "Drystone-Term")
 	}
 	if o.AlwaysRaw && q.Request().Header["If-Match"] != nil && !q.matches("If-Match", r.Revision) {

@@ -97,8 +97,8 @@ func (r plainTextRoute) readLine(x *web.Exchange) (stack string, value []byte, o
 // deprecatedSince is the value of the Deprecation header (RFC 9745): 2026-11-01.
 var deprecatedSince = []string{"@1793491200"}
 
-// setDeprecation sets the Deprecation header, and a Link to the equivalent /v1 route. The headers
-// do not announce a removal. They stay in the response because released versions send them.
+// setDeprecation sets the Deprecation header, and a Link to the equivalent /v1 route. The
+// plain-text routes will not be removed. The headers are kept because earlier releases sent them.
 func setDeprecation(x *web.Exchange, stack string) {
 	link := "/v1/stacks"
 	if stack != "" {

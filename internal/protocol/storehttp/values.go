@@ -39,8 +39,9 @@ func (q *parsedRequest) readValues() bool {
 	if e == nil {
 		e = q.noValueError()
 	}
-	// The body may be the caller's own JSON, even if one of its fields has the name of an option.
-	// The advice of bad_json covers that case already.
+	// The client may have meant to store the JSON document itself, so explain how to do that. This is
+	// possible even if a field of the document has the name of an option. The error bad_json needs no
+	// such advice, because its standard text has it.
 	if e.Code == gateway.CodeUnknownField || e.Code == gateway.CodeBadRequest && len(q.values) == 0 {
 		e = e.Advise(q.rawJSONAdvice())
 	}
@@ -58,8 +59,8 @@ func (q *parsedRequest) noValueError() *gateway.Error {
 		"have at least one string.", q.operation.Name)
 }
 
-// rawJSONAdvice returns the advice for a JSON body that may be meant as the value itself. Most HTTP
-// libraries send such a value as application/json.
+// rawJSONAdvice returns the error advice for a client that may have meant to store its JSON body as
+// the value. That mistake is likely, because most HTTP libraries send JSON as application/json.
 func (q *parsedRequest) rawJSONAdvice() string {
 	form := `{"values":["…"]}`
 	if q.takesOneValue() {

@@ -40,9 +40,9 @@ const (
 	minHeartbeat = 250 * time.Millisecond
 )
 
-// watchOperation describes the watch route to the gateway. A watch needs a read only to get the
-// latest op (write number). Any read returns that, so it reads the settings. The changes themselves
-// come from the watch.Hub.
+// watchOperation describes the watch route to the gateway. The changes come from the watch.Hub, so
+// a watch reads the state only to get the latest op (write number). Every read returns that op, so
+// a read of the settings is enough.
 var watchOperation = &operation.Description{
 	Name: "watch", Route: "GET /v1/watch", Read: true, QueryKind: api.SettingsQuery,
 	MinVersion: api.KeysSince,
@@ -222,8 +222,8 @@ func (w *watchStream) send(events webjson.Renderer) bool {
 	return w.SendEvents(w.lost, events)
 }
 
-// sendHeartbeat sends a comment if the node is up to date and its state machine responds. It
-// returns false if the watch must end.
+// sendHeartbeat sends a keep-alive (a comment line in the event stream) if the node is up to date
+// and its state machine responds. It returns false if the watch must end.
 func (w *watchStream) sendHeartbeat(ctx context.Context) bool {
 	maxStale := min(max(2*w.heartbeat, time.Second), watchStale)
 	return w.Gateway().AwaitFresh(ctx, maxStale, w.heartbeat) && w.send(web.KeepAlive)
@@ -249,7 +249,8 @@ func (w *watchStream) catchUp(ctx context.Context) bool {
 // sendProgress sends the latest op (write number) as an event ID if it is above the last ID sent.
 // Otherwise it sends a keep-alive if one is due. It returns false if the watch must end.
 func (w *watchStream) sendProgress(ctx context.Context) bool {
-	// Read the status before catchUp, so that all changes up to s.Op are sent before that ID.
+	// Read the status before calling catchUp, so that all changes up to s.Op have been sent before
+	// s.Op goes out as an event ID.
 	s, ok := w.Gateway().LocalStatus()
 	switch {
 	case !ok || !w.catchUp(ctx):
@@ -281,8 +282,8 @@ func renderEvents(changes []keyspace.Change) webjson.Renderer {
 				dst = strconv.AppendUint(append(dst, '.'), c.Part, 10)
 			}
 			dst = append(append(dst, "\nevent: "...), eventNames[c.Event]...)
-			// If only the value is binary, the key stays text. So "encoding" describes only the value, and a
-			// binary key is marked by a field of its own.
+			// The key and the value have separate base64 markers, so that the key stays readable when only
+			// the value is binary. A binary key puts both in base64.
 			binaryKey := !utf8.ValidString(c.Key)
 			inBase64 := binaryKey || !utf8.Valid(c.Value)
 			dst = webjson.AppendValue(append(dst, "\ndata: {\"key\":"...), c.Key, binaryKey, out)

@@ -49,8 +49,9 @@ func (w *watchStream) awaitTurn(key string) {
 	}
 }
 
-// keyExists reports whether the key exists. It lists the key instead of reading it, because the
-// reply with a large value could hold much memory during the wait.
+// keyExists reports whether the key exists. It uses a listing of keys, which has no values. A plain
+// read would return the value, and a large one would stay in memory for as long as the client
+// waits.
 func (w *watchStream) keyExists(key string) (exists, ok bool) {
 	query := native.ListKeys{Prefix: key, Limit: 1}
 	w.Call.Operation = &native.Operations.Of(query).Description

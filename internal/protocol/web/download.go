@@ -17,8 +17,8 @@ type Download struct {
 }
 
 // SendDownload calls write with a writer for the response body, and reports whether the whole
-// content was sent. The writer fails when the client stops reading, its token is revoked, or the
-// node shuts down.
+// content was sent. The writer fails when the client stops reading, the client's token is revoked,
+// or the node shuts down. For a HEAD request, SendDownload sends only the header and returns false.
 func (x *Exchange) SendDownload(d Download, write func(io.Writer) error) bool {
 	w := &downloadWriter{Download: d, x: x, control: http.NewResponseController(x.w)}
 	if x.r.Method == http.MethodHead {
@@ -60,7 +60,7 @@ func (w *downloadWriter) sendHeader() {
 	h := w.x.Writer().Header()
 	h["Content-Type"], h["X-Content-Type-Options"] = []string{w.ContentType}, noSniff
 	h["Content-Disposition"] = []string{`attachment; filename="` + w.FileName + `"`}
-	h["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would spool it to its own disk
+	h["X-Accel-Buffering"] = []string{"no"} // or nginx would buffer the download on its own disk
 	w.x.w.WriteHeader(http.StatusOK)
 }
 
@@ -74,7 +74,8 @@ func (w *downloadWriter) Write(b []byte) (int, error) {
 		w.sendHeader()
 	}
 	_ = w.control.SetWriteDeadline(time.Now().Add(streamTimeoutFactor * w.x.api.writeTimeout))
-	// Check abort only after setting the deadline, for the reason given in SendEvents.
+	// Check abort only after setting the deadline. InterruptOn aborts a write by setting a deadline
+	// that has passed, and the line above may just have overwritten that deadline.
 	if err := w.abort.Err(); err != nil {
 		return 0, err
 	}

@@ -85,7 +85,7 @@ type faultRequest struct {
 	local bool // ?local=true: do not forward the request to other nodes
 
 	digest   string              // hash of the request; set for writes with an idempotency key
-	unscoped bool                // the request retries one that was made without a token
+	unscoped bool                // retries a request that had no token; see adoptUnscoped
 	reached  []*api.MemberStatus // nodes that responded to the lookup of the idempotency key
 }
 
@@ -98,9 +98,10 @@ func (q *faultRequest) scopedKey() string {
 	return q.key
 }
 
-// adoptUnscoped sets q.unscoped if this node has executed the same request with the same
-// idempotency key for a caller without a token. scopedKey then omits the token's name, so that the
-// retry finds that earlier entry.
+// adoptUnscoped detects a retry whose first attempt was sent without a token, and so was stored
+// under the idempotency key alone. If this node has such an entry for the same request, and none
+// under the token's name, it sets q.unscoped. scopedKey then omits the token's name, so that the
+// retry finds the entry.
 func (q *faultRequest) adoptUnscoped(request string) {
 	if q.keys.find(q.scopedKey()).Request == "" && q.keys.find(q.key).Request == digestOf(request) {
 		q.unscoped = true
@@ -147,8 +148,8 @@ func (q *faultRequest) isNew(request string) bool {
 }
 
 // askForRecords fetches the other nodes' deduplication entries for the idempotency key. It stops at
-// the first entry that has a reply. A paused node never responds, so it waits for at most a quarter
-// of the request's timeout.
+// the first entry that has a reply. It waits for at most a quarter of the request's timeout,
+// because a paused node never responds.
 func (q *faultRequest) askForRecords() (records []faultRecord) {
 	ctx, cancel := context.WithTimeout(q.ctx, q.Call.Timeout()/4)
 	defer cancel()

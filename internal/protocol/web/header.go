@@ -13,7 +13,8 @@ type headerValues struct {
 	text  strings.Builder
 }
 
-// These sizes fit the header of any usual response.
+// These are the sizes of the two blocks in headerValues, in values and in bytes. They fit the
+// header of any usual response.
 const (
 	headerLists = 5
 	headerText  = 48

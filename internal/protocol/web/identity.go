@@ -77,7 +77,8 @@ func parseKey(s string) (key string, ok bool) {
 	return key, true
 }
 
-// unquoteKey removes the quotes. A backslash may only escape a quote or a backslash.
+// unquoteKey removes the quotes around an idempotency key, and resolves its escapes. A backslash
+// may only escape a quote or a backslash.
 func unquoteKey(s string) (string, bool) {
 	if len(s) > 2*gateway.MaxIdempotencyKeyBytes+2 {
 		return "", false

@@ -41,7 +41,7 @@ func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger)
 				defer c.(interface{ endRequest() }).endRequest()
 			}
 			h.ServeHTTP(w, r)
-			if secure != nil { // not deferred, because a panic aborts the response
+			if secure != nil { // not deferred: after a panic, responding must stay true
 				secure.responding.Store(false)
 			}
 		}),
@@ -61,8 +61,8 @@ func NewServer(h http.Handler, isHot func(*http.Request) bool, log *slog.Logger)
 	}
 }
 
-// IsHot reports whether a request is for a route that has Route.Hot set, which package http1 may
-// serve without net/http.
+// IsHot reports whether a request is for a route that has Route.Hot set. Package http1 may serve
+// such a request without net/http.
 func (a *API) IsHot(r *http.Request) bool {
 	var params [maxParams]string
 	route, _ := a.routes.find(sentPath(r.URL), params[:0])
@@ -84,7 +84,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// conn is an HTTP connection. Its Write replaces the error responses of net/http: see malformed.go.
+// conn is an HTTP connection. Its Write replaces the error responses that net/http itself sends for
+// malformed requests; see malformed.go.
 type conn struct {
 	*gateway.Conn
 	headMeter
@@ -101,8 +102,10 @@ const (
 // connection. The connection itself counts only the bytes received, but once parsed, a short field
 // takes many times its length.
 type headMeter struct {
-	counted  *gateway.Conn
-	lastRead atomic.Int64 // the charge for the last read, which may belong to the next request
+	counted *gateway.Conn
+	// lastRead is the estimated memory of the header fields in the last read. It stays charged after a
+	// request ends, because that read may have included the head of the next request.
+	lastRead atomic.Int64
 }
 
 func (m *headMeter) read(from io.Reader, b []byte) (int, error) {
@@ -110,7 +113,7 @@ func (m *headMeter) read(from io.Reader, b []byte) (int, error) {
 	if n == 0 {
 		return 0, err
 	}
-	buffered := b[max(0, n-bufferBytes):n] // only the read of a body can be longer
+	buffered := b[max(0, n-bufferBytes):n] // a longer read can only be of a body
 	fields := min(bytes.Count(buffered, []byte("\n")), bytes.Count(buffered, []byte(":")))
 	m.lastRead.Store(int64(fields * fieldBytes))
 	if m.counted.IsIdle() && !m.counted.ReserveInput(fields*fieldBytes) {

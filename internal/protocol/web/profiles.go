@@ -26,8 +26,9 @@ const (
 	// takes about 200 ms to stop, so a caller that cancels and retries would otherwise be refused.
 	profileSlotTimeout = time.Second
 
-	// maxDumpedGoroutines limits debug=2, which stops the world while it formats every stack. With
-	// many connections, that pause would outlast the election timeout.
+	// maxDumpedGoroutines is the most goroutines for which the node serves a goroutine profile with
+	// debug=2. That format stops the world while it prints every stack. With many connections, the
+	// pause would outlast the election timeout.
 	maxDumpedGoroutines = 2000
 )
 
@@ -51,7 +52,7 @@ func (a *API) addProfiles() {
 // profileRequest is a valid request for a profile.
 type profileRequest struct {
 	name     string
-	duration time.Duration // of a CPU profile; 0 for the others
+	duration time.Duration // how long a CPU profile runs; 0 for other profiles
 	debug    int           // see pprof.Profile.WriteTo
 	gc       bool          // collect garbage first
 }
@@ -158,7 +159,7 @@ func (x *Exchange) failCancelledProfile() {
 		x.Failf(gateway.CodeUnauthenticated, "The token was revoked during the profile.")
 	case x.api.gateway.IsDraining():
 		x.Failf(api.CodeDraining, "The node is shutting down, and has discarded the profile.")
-	default: // a client that has closed only its sending side still reads this
+	default: // the client has left, but can read this error if it closed only its sending side
 		x.Failf(gateway.CodeBadRequest, "The client closed its connection during the profile.")
 	}
 }

@@ -43,7 +43,7 @@ func (x *Exchange) SendStatus(status int) { x.Writer().WriteHeader(status) }
 func (x *Exchange) Send(status int, contentType []string, body []byte) {
 	switch {
 	case !x.sendHeader(status, contentType, len(body)):
-	case len(body) <= webjson.PieceBytes: // small enough to buffer: needs no write deadline
+	case len(body) <= webjson.PieceBytes: // a small body fits in buffers, and needs no deadline
 		x.w.Write(body)
 	default:
 		x.writeLarge(webjson.Literal(body))

@@ -40,7 +40,7 @@ func (a *API) addService() {
 func (a *API) addOperation(op *operation.Description) {
 	path := "/v1/" + op.Name
 	taken, _ := a.routes.find(path, nil)
-	assert(taken == nil && op.Name != "faults", // reserved even on a node without /v1/faults
+	assert(taken == nil && op.Name != "faults", // "faults" is reserved even if /v1/faults is off
 		"drystone: the operation "+op.Name+" needs another name: there is a route "+path)
 	s := &serviceRoute{Description: op, input: jsonvalue.InfoOf(op.Input), query: queryFields(op)}
 	a.Handle("POST "+path, op, s.serve).Hot = true

@@ -77,7 +77,7 @@ func (s *serviceRoute) encodeInput(p *Parameters) []byte {
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
 		field, ok := s.findField(name)
 		if !ok {
-			continue // one of readParameters
+			continue // a read option such as consistency, which is not part of the input
 		}
 		if input[field] != nil {
 			p.Failf("The parameter %s is given twice.", field)

@@ -32,7 +32,7 @@ type tlsListener struct {
 	net.Listener
 	config   *tls.Config
 	api      *API
-	loggedAt atomic.Int64 // Unix nanoseconds
+	loggedAt atomic.Int64 // when a failed handshake was last logged, in Unix nanoseconds
 }
 
 func (l *tlsListener) Accept() (net.Conn, error) {
@@ -45,7 +45,7 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 			Conn: counted, headMeter: headMeter{counted: counted}, listener: l, stream: counted,
 		}, nil
 	}
-	return tls.Server(c, l.config), nil // not TCP
+	return tls.Server(c, l.config), nil // only TCP connections arrive as a *gateway.Conn
 }
 
 // tlsConn is a connection to a port with TLS. Its first Read runs the handshake, on the
@@ -65,8 +65,8 @@ type tlsConn struct {
 		CloseWrite() error
 	}
 
-	// secure is the same connection as stream, for use by other goroutines. It is nil until a TLS
-	// handshake has succeeded.
+	// secure is the TLS connection, or nil until a handshake has succeeded. The field stream then
+	// holds it too, but only secure is safe to load from other goroutines.
 	secure     atomic.Pointer[tls.Conn]
 	responding atomic.Bool // a handler is running, or has aborted its response
 }
@@ -76,7 +76,7 @@ type tlsConn struct {
 // 9112, 9.8).
 func (c *tlsConn) End() {
 	if secure := c.secure.Load(); secure != nil && !c.responding.Load() {
-		_ = secure.CloseWrite() // it gives up after 5 s, and the connection is closed anyway
+		_ = secure.CloseWrite() // times out after 5 s; the socket is closed even if this fails
 	}
 }
 
@@ -84,7 +84,7 @@ func (c *tlsConn) Read(b []byte) (int, error) {
 	if !c.started {
 		c.started = true
 		if c.handshake() != nil {
-			c.err = io.EOF // net/http closes the connection without a response
+			c.err = io.EOF // on EOF, net/http closes the connection without a response
 		}
 	}
 	if c.err != nil {
@@ -95,7 +95,8 @@ func (c *tlsConn) Read(b []byte) (int, error) {
 
 func (c *tlsConn) Write(b []byte) (int, error) { return writeResponse(c.stream, c.counted, b) }
 
-// CloseWrite lets net/http end a response before the client has sent all of its request.
+// CloseWrite closes the sending side of the connection. net/http uses it to mark the end of a
+// response while the client is still sending its request.
 func (c *tlsConn) CloseWrite() error { return c.stream.CloseWrite() }
 
 // handshake runs the TLS handshake, if the client begins with one.
@@ -108,7 +109,7 @@ func (c *tlsConn) handshake() error {
 	secure := tls.Server(c.counted, c.listener.config)
 	if err := c.counted.Handshake(secure); err != nil {
 		c.listener.report(c.RemoteAddr(), err)
-		sockets.Linger(c.counted) // so that the client receives the alert with the reason
+		sockets.Linger(c.counted) // let the client read the TLS alert that gives the reason
 		return err
 	}
 	state := secure.ConnectionState()

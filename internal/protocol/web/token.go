@@ -65,5 +65,5 @@ func (x *Exchange) discardAfterResponse() {
 		}
 		x.readToEnd()
 	}
-	_ = c.SetReadDeadline(time.Now()) // net/http would wait for the rest without a timeout
+	_ = c.SetReadDeadline(time.Now()) // or net/http would wait forever for the rest of the body
 }

@@ -22,14 +22,14 @@ type conn struct {
 	server *Server
 	socket net.Conn
 	source source
-	in     *bufio.Reader // reads source
+	in     *bufio.Reader // a buffered reader over the field source
 	ctx    connContext
 
 	// idle is true while the loop waits for a request. The loop clears it before it serves a request,
 	// and Shutdown clears it before it closes the connection. Both use CompareAndSwap, so only one of
 	// them proceeds.
 	idle       atomic.Bool
-	lastMethod string // of the previous request that the loop served; "" on a new connection
+	lastMethod string // the method of the loop's previous request; "" on a new connection
 
 	request  *http.Request
 	head     head
@@ -104,7 +104,7 @@ func (c *conn) serve(r *http.Request) bool {
 		r.Body = &c.body
 	}
 	if !c.body.hasArrived() {
-		c.socket.SetReadDeadline(time.Time{}) // the handler limits the time for the body
+		c.socket.SetReadDeadline(time.Time{}) // the handler sets its own deadline for the body
 	}
 	c.response.reset()
 	c.ctx.setBodyRead(c.body.left == 0)
@@ -136,9 +136,9 @@ func (c *conn) closeWrite() error {
 	return nil
 }
 
-// end closes the connection between two responses. If the socket has a method End, which signals an
-// orderly close to the client and may block, end calls End and then closes the socket, both on
-// another goroutine.
+// end closes the connection between two responses. Some sockets have a method End, which signals an
+// orderly close to the client. End may block, so for such a socket a new goroutine calls End and
+// then closes the socket.
 func (c *conn) end() error {
 	socket, ok := c.socket.(interface{ End() })
 	if !ok {

@@ -19,8 +19,8 @@ type connContext struct {
 
 	mu       sync.Mutex
 	wanted   bool          // Done was called during this request
-	bodyRead bool          // a handler is running, and reads no more from the connection
-	watched  chan struct{} // closed when watch returns; nil if it was not started
+	bodyRead bool          // a handler is running, and has no request body left to read
+	watched  chan struct{} // closed when the goroutine in watch ends; nil if none was started
 }
 
 func (x *connContext) Done() <-chan struct{} {
@@ -38,7 +38,8 @@ func (x *connContext) setBodyRead(read bool) {
 	x.startWatching()
 }
 
-// startWatching starts watch if it is both needed and possible. The caller holds mu.
+// startWatching starts the goroutine that detects a disconnect, once Done has been called and the
+// request body has been read. The caller holds mu.
 func (x *connContext) startWatching() {
 	if x.wanted && x.bodyRead && x.watched == nil {
 		x.watched = make(chan struct{})
@@ -47,8 +48,8 @@ func (x *connContext) startWatching() {
 	}
 }
 
-// watch cancels the context if the connection ends before the client sends more bytes. Bytes that
-// arrive stay in the buffer.
+// watch waits for more bytes from the client, and cancels the context if the connection ends first.
+// Bytes that arrive stay in the buffer for the next request.
 func (x *connContext) watch(done chan<- struct{}) {
 	defer close(done)
 	in := x.conn.in
@@ -58,7 +59,8 @@ func (x *connContext) watch(done chan<- struct{}) {
 	}
 }
 
-// stopWatching ends watch, after which the loop may read from the connection again.
+// stopWatching stops the goroutine that detects a disconnect, and waits for it. The connection loop
+// may then read from the connection again.
 func (x *connContext) stopWatching() {
 	x.mu.Lock()
 	watched := x.watched

@@ -100,8 +100,9 @@ func (l *lentConn) Read(p []byte) (int, error) { return l.conn.in.Read(p) }
 func (l *lentConn) CloseWrite() error          { return l.conn.closeWrite() }
 func (l *lentConn) Close() error               { return l.conn.end() }
 
-// SetReadDeadline ignores a nonzero deadline until net/http has passed a request to the handler, so
-// that net/http cannot restart the timeout for that request's head.
+// SetReadDeadline ignores a nonzero deadline until net/http has passed its first request to the
+// handler. The timeout for that request's head is already running at the handover, and net/http
+// would otherwise restart it.
 func (l *lentConn) SetReadDeadline(t time.Time) error {
 	if !t.IsZero() && !l.hasServed.Load() {
 		return nil

@@ -23,7 +23,7 @@ const alphanumeric = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345
 var (
 	nameBytes  = newByteSet(alphanumeric + "-_")
 	hostBytes  = newByteSet(alphanumeric + "-_.:[]")
-	pathBytes  = newByteSet(alphanumeric + "-_.~$&+,/:;=@") // net/url leaves these as they are
+	pathBytes  = newByteSet(alphanumeric + "-_.~$&+,/:;=@") // net/url never escapes these
 	valueBytes = newByteSet(alphanumeric + " !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~")
 )
 
@@ -46,7 +46,7 @@ func (set *byteSet) hasAll(s string) bool {
 	return true
 }
 
-// head is the memory in which a connection keeps the head of its current request.
+// head holds the parsed URL and header of a connection's current request. Each request reuses it.
 type head struct {
 	url    url.URL
 	header http.Header
@@ -56,7 +56,9 @@ type head struct {
 // parse fills in r as net/http would from the head at the start of b, and returns the length of
 // that head. It returns 0 if the head is incomplete or not plain. It does not set r.Body.
 //
-// Its only allocation is one copy of the head. The strings in r are substrings of that copy.
+// For a typical request, its only allocation is one copy of the head, and the strings in r are
+// substrings of that copy. A path with escapes, or a header name that is not in canonical form, can
+// take more.
 func (h *head) parse(b []byte, r *http.Request) (length int) {
 	end := bytes.Index(b, []byte("\r\n\r\n"))
 	if end < 0 {
@@ -125,7 +127,7 @@ func (h *head) parseFields(fields string, r *http.Request) bool {
 				return false
 			}
 			r.ContentLength = int64(length)
-		case "Transfer-Encoding", "Trailer", "Pragma": // net/http rewrites these
+		case "Transfer-Encoding", "Trailer", "Pragma": // net/http rewrites these, so leave them to it
 			return false
 		}
 		h.values[n] = value

@@ -38,7 +38,7 @@ type Server struct {
 	mu       sync.Mutex
 	listener net.Listener
 	conns    map[*conn]struct{} // including those that net/http is serving
-	open     sync.WaitGroup     // counts conns
+	open     sync.WaitGroup     // counts the connections in conns
 }
 
 // Serve accepts connections until l fails, and closes l. After Shutdown or Close it returns

@@ -61,9 +61,9 @@ func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
 		fmt.Sprintf(format, args...))
 }
 
-// explainNull returns e, the error for the value at r. If that value is null, it replaces the
-// error's detail with advice, because the field parser's own message, such as to remove the quotes,
-// would mislead for a null.
+// explainNull returns e, the error for the value at r. If that value is null, it first replaces the
+// error's detail with advice. The field parser's own message, such as "must be a number, without
+// quotes", would be misleading for a null.
 func (r *Reader) explainNull(e *gateway.Error, advice string) *gateway.Error {
 	if bytes.HasPrefix(r.data[r.pos:], []byte("null")) {
 		e.Detail = r.syntaxError("%s", advice).Detail
@@ -132,8 +132,8 @@ func unknownField(name string, fields []Field) *gateway.Error {
 	return gateway.Errorf(gateway.CodeUnknownField, "Unknown field %s; %s.", words.Quote(name), valid)
 }
 
-// Array reads an array, and calls item with the reader at each of its elements. If the value is not
-// an array, the error message describes it with expected, such as "an array of objects".
+// Array reads an array, and calls item with the reader at each of its elements. expected describes
+// the array, such as "an array of objects", for the error message if the value is something else.
 func (r *Reader) Array(expected string, item func() *gateway.Error) *gateway.Error {
 	if e := r.expect('[', expected); e != nil {
 		return e

@@ -38,8 +38,8 @@ type Pieces struct {
 	failed bool // write has returned false
 }
 
-// Flush writes dst out and returns it emptied, if it holds at least PieceBytes. Otherwise it
-// returns dst unchanged.
+// Flush passes dst on as a piece if it holds at least PieceBytes, and then returns it emptied. It
+// returns a shorter dst unchanged.
 func (p *Pieces) Flush(dst []byte) []byte {
 	if len(dst) < PieceBytes {
 		return dst
