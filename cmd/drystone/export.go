@@ -172,8 +172,8 @@ func formatOmittedDetails(counts export.DetailCounts) string {
 	return fmt.Sprintf("warning: the export omits %s\n  %s\n", strings.Join(omitted, " and "), next)
 }
 
-// writeExport runs write, and passes its output on to the writer to. It shows a progress line,
-// unless the export itself goes to a terminal, and warns if filter matches no object.
+// writeExport calls write with filter, and sends the export to the writer named to. It shows a
+// progress line, unless the export itself goes to a terminal. It warns if filter matches no object.
 func writeExport(c *cobra.Command, to io.Writer, filter export.Filter, write exportFunc) error {
 	out := &exportOutput{to: to, progress: cli.StartProgress(c, "exporting")}
 	if cli.Terminal(out.to) != nil {

@@ -62,7 +62,8 @@ func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Fi
 		filter.Details = true // to get the counters of all streams
 		err := writeExport(c, file, filter, write)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
-			// Release 0.4 has neither the details parameter nor these counters.
+			// A node of release 0.4 rejects the details parameter. It has no stream counters anyway, so
+			// retry without details.
 			filter.Details = false
 			err = writeExport(c, file, filter, write)
 		}

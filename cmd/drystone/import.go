@@ -207,7 +207,8 @@ func importFailure(err, explained error, r *client.ImportResult, piped, asJSON b
 				"Save that\nto a file, and import it with --replace, which discards other writes to those " +
 				"names.\nThe other flags would leave a stack doubled or cut."
 		}
-		// Warn of taken unique names now: the next run cannot check the jobs that this run imported.
+		// Warn now of imported jobs whose unique names were already taken. The run that resumes the
+		// import cannot check the jobs that this run has imported.
 		if r.NamesTaken > 0 {
 			effect += "\n" + strings.TrimSpace(formatNameWarnings(r))
 		}

@@ -105,8 +105,8 @@ func formatNameWarnings(r *client.ImportResult) (text string) {
 	return text
 }
 
-// formatObjects formats a list of count objects, of which first holds the leading ones. It
-// summarizes the rest as "and N more".
+// formatObjects returns the names of the objects in first, separated by commas. count is the total
+// number of objects. If first holds fewer, the result ends with "and N more".
 func formatObjects(first []client.ImportObject, count int) string {
 	var names []string
 	for _, object := range first {

@@ -52,7 +52,7 @@ type itemRange struct {
 
 // itemPass summarizes one pass over the pages of a range.
 type itemPass struct {
-	digest   [sha256.Size]byte // of all values
+	digest   [sha256.Size]byte // the hash of all values that were read
 	resized  bool              // the size of the stack differed between pages
 	oneState bool              // all pages reflect the same log index
 }
@@ -91,10 +91,10 @@ func (r itemRange) read(
 	return pass, nil
 }
 
-// changed reports whether the stack may have changed between the pages of the pass shown. A
-// different size proves a change, and an unchanged log index rules one out. Otherwise neither is
-// conclusive: a busy queue can keep its size, and any write in the cluster advances the index.
-// changed then reads the range again, and compares the digests.
+// changed reports whether the stack may have changed while its pages were read and printed. shown
+// summarizes that pass. If the pages reported different sizes, the stack has changed. If they all
+// had the same log index, it has not. Otherwise changed reads the range again and compares the
+// digests, because a busy queue can keep its size, and any write in the cluster advances the index.
 func (r itemRange) changed(ctx context.Context, cl *client.Client, shown itemPass) bool {
 	if shown.resized || shown.oneState {
 		return shown.resized

@@ -70,7 +70,7 @@ func checkUniqueName(source, name string) error {
 }
 
 // checkUniqueFlags validates --unique and --keep of a push. It rejects an empty name, which may
-// come from an unset shell variable, because the job would otherwise not be unique.
+// come from an unset shell variable. A job with an empty name would not be unique.
 func checkUniqueFlags(c *cobra.Command, name string, o *client.UniqueOptions) error {
 	hasName := c.Flags().Changed("unique")
 	hasKeep := c.Flags().Changed("keep")

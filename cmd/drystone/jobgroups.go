@@ -110,7 +110,7 @@ func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) (err erro
 }
 
 // checkGroupName validates the value of --group. It rejects an empty name, which may come from an
-// unset shell variable, because the push would otherwise have no job group.
+// unset shell variable. A push with an empty name would silently get no job group.
 func checkGroupName(name string) error {
 	switch {
 	case name == "":
@@ -197,7 +197,8 @@ func cancelGroup(c *cobra.Command, g *cli.Globals, stack, group string) error {
 
 // cancelWholeGroup sends cancel requests until the job group has no parked or delayed job, and
 // returns their combined result. After an error, the result covers only the requests that
-// succeeded. Its Meta comes from the first request, but has the Index of the last.
+// succeeded. Its Meta comes from the first request, except that Index is the last request's, and
+// Replayed is set only if every reply was replayed.
 //
 // The idempotency keys of the later requests derive from o.Key. A retry therefore resumes an
 // interrupted command, and the retry of a completed command deletes no newer jobs.

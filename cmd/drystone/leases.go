@@ -67,9 +67,9 @@ func printListedLease(c *cobra.Command, g *cli.Globals, l *client.Lease) error {
 	})
 }
 
-// withDetailsFlag adds --details to c, and returns c. The flag prints extra fields, which the
-// parameter what describes. It is on by default only on a terminal, because the output that scripts
-// parse must not change.
+// withDetailsFlag adds --details to c, and returns c. The flag makes the command print extra
+// fields, and the argument what names them in the flag's help. The flag is on by default only on a
+// terminal, because the output that scripts parse must not change.
 func withDetailsFlag(c *cobra.Command, what string) *cobra.Command {
 	c.Flags().Bool("details", false, "also print "+what+" (default on a terminal)")
 	return c

@@ -100,8 +100,9 @@ func setLimit(
 	return printLimit(c, limit)
 }
 
-// warnOfOmittedLimit warns if the user gave only one of --concurrency and --rate, and so removed
-// the other limit, which was set in old.
+// warnOfOmittedLimit warns if the user gave only one of --concurrency and --rate, although the
+// stack had the other limit too. The command replaces both limits, so it has removed the omitted
+// one. old holds the limits before the command.
 func warnOfOmittedLimit(c *cobra.Command, old client.QueueLimit) {
 	const warning = "warning: this has removed the other limit; to keep it, also give %s %v\n"
 	hasConcurrency, hasRate := c.Flags().Changed("concurrency"), c.Flags().Changed("rate")
@@ -158,8 +159,9 @@ func formatQueueNotes(q client.Queue) string {
 func warnOfDeletedLimits(c *cobra.Command, before *stackLookup, names []string, write client.Meta) {
 	for _, name := range names {
 		stack := before.get(name)
-		// A retry with --key returns the index of the original deletion. A stack that was read at or
-		// after that index has been created since, and the retry has not deleted it.
+		// Skip a stack that was read at or after the index of the deletion. That happens in a retry with
+		// --key, which returns the index of the original deletion. The stack has been created again since
+		// then, and the retry has not deleted it.
 		if stack.Limit == (client.QueueLimit{}) || stack.index >= write.Index {
 			continue
 		}

@@ -82,7 +82,8 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 				}
 			}
 			return g.Call(c, func(interrupted context.Context, cl *client.Client) error {
-				// A signal ends the wait. Once the command runs, the command decides what a signal means.
+				// A signal cancels the wait for the lock. Once the command runs, signals are forwarded to the
+				// command instead.
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
 				detach := context.AfterFunc(interrupted, cancel)

@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// A name may be any bytes, but an argument cannot contain NUL, and a line cannot contain a newline.
-// With --quoted, a command reads and prints such names as a terminal shows them: "id:\xff\x00".
+// A name may contain any bytes, but a command-line argument cannot contain NUL, and a line of
+// output cannot contain a newline. With --quoted, a command reads and prints such names as quoted
+// Go strings, such as "id:\xff\x00". Output to a terminal has that form even without the flag.
 
 const quotedFlag = "quoted"
 

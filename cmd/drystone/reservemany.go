@@ -20,8 +20,8 @@ func printBatch(c *cobra.Command, g *cli.Globals, r client.ReservedBatch) error 
 	return printReservedItems(c, r.Items)
 }
 
-// formatNoneWaiting returns the message for a reserve with --count or several stacks that found no
-// waiting value in any of them.
+// formatNoneWaiting returns the message that no value is waiting in any of the stacks. It is for a
+// reserve with --count or with several stacks.
 func formatNoneWaiting(stacks []string) string {
 	var quoted []string
 	for _, s := range stacks {

@@ -34,8 +34,8 @@ type foundStack struct {
 }
 
 // lookUpStacks reads the named stacks, and returns when it has all replies, or after lookupWait.
-// Slower reads go on until the caller cancels them: on a slow link, they still arrive before the
-// reply to the command's next request.
+// Unfinished reads go on in the background until the caller cancels the lookup. They are still
+// useful on a slow link, where their replies arrive before the reply to the command's next request.
 func lookUpStacks(
 	ctx context.Context, cl *client.Client, names []string, o client.ReadOptions,
 ) *stackLookup {
@@ -78,7 +78,8 @@ func (l *stackLookup) read(
 	l.found[name] = foundStack{stack, meta.Index}
 }
 
-// get returns a stack, or the zero value if it is missing, or its read has not succeeded.
+// get returns the named stack as it was read. It returns the zero value if the stack does not
+// exist, or if the read has failed or has not finished.
 func (l *stackLookup) get(name string) foundStack {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,8 +88,9 @@ func (l *stackLookup) get(name string) foundStack {
 
 // formatParked returns a clause about a stack's parked jobs, to append to a message about its size,
 // or "" if it has none. The command's reply does not include the number of parked jobs, so
-// formatParked reads the stack. It does so only if the output is a terminal: otherwise a script
-// that polls an empty stack would send twice as many requests.
+// formatParked reads the stack. It skips the read and returns "" if the reply was replayed. It also
+// does so if the output is not a terminal, because a script that polls an empty stack would send
+// twice as many requests.
 func formatParked(
 	ctx context.Context, c *cobra.Command, cl *client.Client, name string, reply client.Meta,
 ) string {

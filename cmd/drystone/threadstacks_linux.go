@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// threadStackBytes is enough for the C library's resolver. Goroutines have their own stacks.
+	// threadStackBytes is the reduced size of each thread's stack. It only has to be enough for the C
+	// library's DNS resolver, because goroutines have their own stacks.
 	threadStackBytes = 512 << 10
 	// stackLimitVariable passes the original ulimit -s to the re-executed program.
 	stackLimitVariable = "_DRYSTONE_STACK_LIMIT"

@@ -174,7 +174,7 @@ func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int)
 // descriptors remain to renew their leases.
 func maxJobs(recordStderr bool) int {
 	const reserved = 24
-	perJob := 3 // a pipe and a connection
+	perJob := 3 // descriptors per job: both ends of a pipe, and a connection
 	if recordStderr {
 		perJob++
 	}

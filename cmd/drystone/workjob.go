@@ -19,8 +19,8 @@ import (
 const (
 	// startBackoff is the longest delay after a transient failure to start a command.
 	startBackoff = time.Second
-	// signalSkew is how much later than its jobs a worker may receive a SIGTERM that is sent to the
-	// worker and its jobs together.
+	// signalSkew is how long the worker waits for its own stop signal after a job seems to have got
+	// one. A SIGTERM that is sent to the worker and its jobs together may reach the jobs first.
 	signalSkew = 250 * time.Millisecond
 )
 
@@ -48,8 +48,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 			Message: message, Stack: j.Stack, Job: j.ID, Lease: j.Lease, Deliveries: j.Deliveries,
 		})
 	}
-	// Jobs have no ID before cluster version 6. The variable is then empty, because with 0 all jobs
-	// would look like one job that runs again.
+	// Jobs have no ID before cluster version 6. DRYSTONE_JOB_ID is then empty rather than 0, or all
+	// jobs would look like deliveries of the same job.
 	id := ""
 	if j.ID != 0 {
 		id = fmt.Sprint(j.ID)
@@ -61,8 +61,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 		Env: append([]string{
 			"DRYSTONE_JOB_ID=" + id,
 			"DRYSTONE_JOB_STACK=" + j.Stack,
-			// An environment variable cannot hold NUL. The command would fail to start, and every worker
-			// that took this job would exit.
+			// Replace NUL, which an environment variable cannot hold. Otherwise the command would fail to
+			// start, and every worker that took this job would exit.
 			"DRYSTONE_JOB_UNIQUE=" + strings.ReplaceAll(j.Unique, "\x00", "\uFFFD"),
 			lease,
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
@@ -111,7 +111,8 @@ func (t *outputTail) Write(p []byte) (int, error) {
 }
 
 // addTo returns err with the output appended. If the result would be too long, addTo drops the
-// start of the output, because the cluster would cut off its end.
+// start of the output. Otherwise the cluster would truncate the error, and the last lines would be
+// lost.
 func (t *outputTail) addTo(err error) error {
 	text := strings.TrimSpace(strings.ToValidUTF8(string(*t), "\uFFFD"))
 	if text == "" {
@@ -127,7 +128,8 @@ func (t *outputTail) addTo(err error) error {
 // The job goes back to its stack, and the worker stops: if it went on, the output of all further
 // jobs could be lost.
 func (r *jobRunner) stopWithoutOutput() error {
-	// If the worker is stopping anyway, the same signal has ended the process that read its output.
+	// If the worker has been signalled to stop, assume that the same signal has ended the process that
+	// read its output, and report no error.
 	if r.drainsWithin(signalSkew) {
 		return client.ErrReturnJob
 	}

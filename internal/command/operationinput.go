@@ -85,7 +85,7 @@ func (f *fieldFlag) Type() string {
 func (o *operationCommand) addFieldFlags(c *cobra.Command) {
 	o.flags = map[string]*fieldFlag{}
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(strings.ReplaceAll(name, "_", "-")) // accept the JSON spelling
+		return pflag.NormalizedName(strings.ReplaceAll(name, "_", "-")) // accept underscores, as in JSON
 	})
 	for _, name := range o.in.Fields() {
 		flag := flagOf(name)
@@ -164,7 +164,7 @@ func reorderArguments(root *cobra.Command, args []string) []string {
 		at += n
 	}
 	if at >= len(args) || args[at] != c.Name() || root.ParseFlags(args[:at]) != nil {
-		return args // cobra reports the error
+		return args // an invalid command line, which cobra reports
 	}
 	c.InheritedFlags() // as a side effect, this adds the global flags to c.Flags()
 	flags, values := []string{c.Name()}, []string{"--"}

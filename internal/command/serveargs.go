@@ -43,7 +43,8 @@ func impliedServe(root *cobra.Command, args []string) []string {
 	switch c, _, _ := root.Find(stray[:1]); c {
 	case root:
 		return stray[:1]
-	case serve: // as in --join serve, where the parser took serve for the flag's value
+	// In "--join serve", the parser has taken "serve" for the flag's value. Move it to the front.
+	case serve:
 		at := slices.Index(args, "serve")
 		return slices.Concat(args[at:at+1], args[:at], args[at+1:])
 	}

@@ -94,7 +94,7 @@ func (r *run) sendEach(
 			request := r.NewRequest(method, path, "", body)
 			for n := first; n < count && ctx.Err() == nil; n += connections {
 				request.SetNumber(n)
-				_ = c.SetDeadline(time.Now().Add(r.Timeout + grace)) // if it fails, so does Do
+				_ = c.SetDeadline(time.Now().Add(r.Timeout + grace)) // if this fails, Do fails too
 				if code, _ := c.Do(request); code != "" && code != harmless {
 					fail(Refusal(code))
 				}

@@ -28,7 +28,8 @@ func NewLatencies() *Latencies {
 func (l *Latencies) Record(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.histogram.RecordValue(min(max(d, 0), maxLatency).Microseconds()) // fails only out of range
+	// The clamped value is in range, so RecordValue cannot fail.
+	_ = l.histogram.RecordValue(min(max(d, 0), maxLatency).Microseconds())
 }
 
 // Count returns the number of recorded durations.
@@ -38,8 +39,8 @@ func (l *Latencies) Count() int {
 	return int(l.histogram.TotalCount())
 }
 
-// Percentile returns the duration, in milliseconds, that percent of the recorded ones do not
-// exceed. It returns 0 if there are none.
+// Percentile returns the given percentile of the recorded durations, in milliseconds. It returns 0
+// if none has been recorded.
 func (l *Latencies) Percentile(percent float64) float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,8 +15,8 @@ type worker struct {
 }
 
 func newWorker(r *run, number int) *worker {
-	// Connections begin at different places of the cycle, so that the mix holds even if each sends
-	// few requests.
+	// Each worker starts at a different position in the cycle of operations (see Mix.cycle). The run
+	// then keeps the proportions of the mix even if each worker sends few requests.
 	w := &worker{run: r, number: number, sent: number}
 	for op, weight := range r.Mix {
 		if weight > 0 {
@@ -73,8 +73,8 @@ func (w *worker) send(ctx context.Context, c *Conn) (ended bool) {
 }
 
 // fail counts an error and backs off, so that a node that rejects requests at once is not flooded.
-// It does nothing once ctx is cancelled: an interruption ends the measurement, and itself makes the
-// dials in progress fail.
+// It does nothing once ctx is cancelled, because the measurement has then ended, and the
+// cancellation itself makes pending dials fail.
 func (w *worker) fail(ctx context.Context, code string) {
 	if ctx.Err() != nil {
 		return

@@ -94,8 +94,8 @@ func (e *StartError) Error() string {
 type ExitError struct {
 	wait        syscall.WaitStatus
 	interrupted bool // this process has forwarded a SIGINT
-	// foreground is set if the program was in the terminal's foreground, so that a Ctrl-C reached only
-	// its process group.
+	// foreground is set if the program was in the terminal's foreground. A Ctrl-C then reached the
+	// program's process group, but not this process.
 	foreground bool
 }
 
@@ -160,13 +160,14 @@ func (c *Command) Run(ctx context.Context) error {
 			return err
 		}
 		defer c.OnLeftovers() // deferred until after g.end, because logging can block
-		// Report a cancellation, but not an expired deadline: the command itself exited in time.
+		// If ctx was cancelled while the leftovers ran, report that. Do not report an expired deadline,
+		// because the command itself exited in time.
 		if ctx.Err() == context.Canceled {
 			err = context.Cause(ctx)
 		}
 	}
 	began := time.Now()
-	g.end(func() time.Duration { // renewals may still move the expiry
+	g.end(func() time.Duration { // a function, because a lease renewal may still move the expiry
 		return min(c.Grace-time.Since(began), time.Until(c.Expiry())-c.TTL/10)
 	})
 	return err
@@ -192,7 +193,8 @@ func (c *Command) start(ctx context.Context, cmd *exec.Cmd) (*group, error) {
 			return nil, &StartError{c.Args[0], err}
 		}
 		defer r.Close()
-		input, g.files = r, []*os.File{w} // closing w ends the write if the command has not read it all
+		// If the command does not read all of its input, the write below blocks until g.close closes w.
+		input, g.files = r, []*os.File{w}
 		go func() {
 			_, _ = w.Write(c.Input)
 			w.Close()

@@ -33,7 +33,8 @@ func (g *group) track(attr *syscall.SysProcAttr, interactive bool) error {
 	}
 	switch {
 	case interactive:
-		// This process may have inherited children from a shell, as with `lock … > >(tee log)`.
+		// This process may have inherited children from a shell, as with `lock … > >(tee log)`. They do
+		// not belong to the command, so leave out their groups.
 		inherited := append(descendantGroups(), unix.Getpgrp())
 		g.find = func() []int {
 			return slices.DeleteFunc(descendantGroups(), func(id int) bool {
@@ -45,8 +46,8 @@ func (g *group) track(attr *syscall.SysProcAttr, interactive bool) error {
 		g.unregister = g.register()
 		g.find = func() []int { return g.jobGroups(g.tag) }
 	default:
-		// Without tags, a session of its own identifies the job. The job then loses the terminal, and
-		// cannot call setpgid(2).
+		// Tags are not supported, so start the job in a session of its own, and identify its processes by
+		// the session ID. The job then loses the terminal, and cannot call setpgid(2).
 		attr.Setpgid = false
 		attr.Setsid = true
 		g.find = func() []int { return g.jobGroups(uint64(g.id)) }
@@ -85,8 +86,9 @@ func ownerOf(pid int) (owner uint64, exists bool) {
 	return uint64(session), true
 }
 
-// jobGroups returns the IDs of the process groups that a job's processes are in, in the format
-// described at group.find. owner is the job's tag or session ID.
+// jobGroups returns the IDs of the process groups that a job's processes are in. For a process in a
+// group that is not the job's, it returns the negated process ID (see group.find). owner is the
+// job's tag or session ID.
 func (g *group) jobGroups(owner uint64) (ids []int) {
 	if !hasChildren() {
 		return nil
@@ -94,8 +96,9 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 	called := time.Now()
 	reapMu.Lock()
 	defer reapMu.Unlock()
-	// Jobs that end together share one listing of the processes, if it began after this call. But if a
-	// listed process has been reaped since, it may have left a child that the listing lacks.
+	// Reuse the cached listing if another job began it after this function was called, so that jobs
+	// that end together read /proc only once. But list again if one of this job's candidates has been
+	// reaped since, because it may have left a child that the listing lacks.
 	if !processes.began.After(called) || slices.ContainsFunc(g.candidates(owner), isGone) {
 		listProcesses()
 	}
@@ -105,7 +108,7 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 			continue
 		}
 		if id <= 1 || id == unix.Getpgrp() || !g.owns(owner, id) && !isGone(id) {
-			id = -pid // a signal to its group would reach the worker or another job
+			id = -pid // Signal only pid, because its group may include the worker or another job.
 		}
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)

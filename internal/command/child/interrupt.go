@@ -14,8 +14,8 @@ import (
 var survivesInterrupt = signal.Ignored(os.Interrupt) || os.Getpid() == 1
 
 // PropagateInterrupt kills this process with SIGINT if the command died of Ctrl-C. If the command
-// was in the terminal's foreground, the signal goes to the whole process group of this process,
-// which the Ctrl-C would otherwise have reached.
+// was in the terminal's foreground, the Ctrl-C has reached only the command. PropagateInterrupt
+// then signals the whole process group of this process, as the terminal would have done.
 func (e *ExitError) PropagateInterrupt() {
 	switch {
 	case e.wait.Signal() != syscall.SIGINT:

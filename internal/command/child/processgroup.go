@@ -16,7 +16,7 @@ const killTimeout = time.Second
 
 // group is the process group of a command.
 type group struct {
-	id      int                     // also the process ID of its leader
+	id      int                     // equals the process ID of the group's leader
 	exited  chan syscall.WaitStatus // receives the leader's status when it ends
 	stopped chan syscall.Signal     // receives the signal that has suspended the leader
 	files   []*os.File              // open until the command has ended
@@ -37,8 +37,9 @@ var (
 	// groupsMu is held while a process starts, so that it is not reaped before it is registered.
 	groupsMu sync.Mutex
 	groups   = map[int]*group{} // by ID, until the group's leader has ended
-	// reapMu keeps reap from running while processes are listed. An orphan that forks and exits during
-	// the listing then appears in it as a zombie, so its command does not falsely seem to have ended.
+	// reapMu keeps reap from running while /proc is listed. If an orphan forks and exits during the
+	// listing, the listing may miss the new child. The orphan itself then remains in it as a zombie,
+	// so the command does not seem to have ended.
 	reapMu sync.Mutex
 )
 
@@ -149,10 +150,12 @@ func (g *group) alive() bool {
 	return len(g.live) > 0
 }
 
-// end sends SIGTERM to all processes of the command, and waits for them to exit. Once left reports
-// that no time remains, it sends SIGKILL.
+// end sends SIGTERM to all processes of the command, and waits for them to exit. The function left
+// returns how much longer they may take. When that time is up, end sends SIGKILL.
 func (g *group) end(left func() time.Duration) {
-	g.discover() // before the signal ends the parents, which identify their children's job
+	// Find all groups before sending the signal. A process without a tag is matched to its job through
+	// its parent, which the signal may end.
+	g.discover()
 	g.signalAll(syscall.SIGTERM)
 	for began := time.Now(); g.alive() && left() > 0; {
 		time.Sleep(min(left(), pollInterval(time.Since(began))))
@@ -163,7 +166,7 @@ func (g *group) end(left func() time.Duration) {
 	}
 }
 
-// pollInterval returns the delay before the next check of a process group, which grows with the
+// pollInterval returns the delay before the next check of a process group. The delay grows with the
 // time already waited. Polling is necessary because no system call waits for a group to become
 // empty.
 func pollInterval(waited time.Duration) time.Duration {

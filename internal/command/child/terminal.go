@@ -65,7 +65,8 @@ func (t *terminal) close() {
 		return
 	}
 	if t.lent {
-		signal.Ignore(syscall.SIGTTOU) // or the next call would suspend this process
+		// Taking the foreground from the background raises SIGTTOU, which would suspend this process.
+		signal.Ignore(syscall.SIGTTOU)
 		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, syscall.Getpgrp())
 	}
 	unix.Close(t.fd)

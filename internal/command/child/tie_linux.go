@@ -26,7 +26,8 @@ import (
 // five file descriptors and the command's tag. The command's path and its Args follow.
 const launcher = "drystone-launcher"
 
-// The launcher runs in init, so that a job does not pay for the initialization of most packages.
+// The launcher runs in an init function, and executes the command from there. Starting a job
+// therefore skips the initialization of most of this program's packages.
 func init() {
 	if len(os.Args) < 4 || os.Args[0] != launcher {
 		return
@@ -93,11 +94,13 @@ func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
 	if report.Close(); err != nil {
 		return err
 	}
-	switch reported, _ := io.ReadAll(progress); len(reported) { // a successful exec closes the pipe
+	// The launcher writes one byte when it has started, and then an errno if it fails. A successful
+	// exec closes the pipe.
+	switch reported, _ := io.ReadAll(progress); len(reported) {
 	case 0:
 		status := <-g.exited
 		if status.Exited() || status.Signal() == syscall.SIGABRT {
-			return syscall.EAGAIN // the launcher's runtime got no thread or memory
+			return syscall.EAGAIN // the launcher's Go runtime could not get a thread or memory
 		}
 		g.exited <- status
 	case 2:
@@ -108,8 +111,9 @@ func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) error {
 
 // startLauncher starts the launcher for cmd, and lets it inherit the descriptors fds under their
 // current numbers. It avoids Cmd.ExtraFiles, which would replace descriptors that the user passes
-// to the command, as with 3>file. The input cannot be passed as Cmd.Stdin either: package syscall
-// may overwrite the descriptor after the highest one that it is given.
+// to the command, as with 3>file. It also avoids Cmd.Stdin for the input: in the child, package
+// syscall may use the number after the highest descriptor that it is given as scratch space, and so
+// overwrite an inherited descriptor.
 func (g *group) startLauncher(cmd *exec.Cmd, fds [5]int) error {
 	groupsMu.Lock()
 	defer groupsMu.Unlock()

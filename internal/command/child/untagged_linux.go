@@ -13,11 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process loses its tag if it resets its limits, as pam_limits does under su and runuser. Its job
-// is then found through its ancestors. If it is an orphan, its job is found through Command.Mark in
-// its environment. An orphan that has lost the mark too may belong to any job that was running when
-// the orphan started. It is attributed to the last of these jobs to end, so that stopping it cannot
-// affect a job that is still running.
+// This file finds the job of a process that has lost its tag (see tag_linux.go). That happens when
+// the process resets its resource limits, as pam_limits does under su and runuser.
+//
+// The first way is to look for an ancestor that belongs to a job. An orphan has no such ancestor,
+// so the second way is to look for a job's Command.Mark in the orphan's environment.
+//
+// If the mark is gone too, the orphan may belong to any job that was running when the orphan
+// started. It is attributed to the last of these jobs to end, so that stopping it cannot affect a
+// job that is still running.
 
 // jobStarts holds the start time, in ticks since boot, of each running job that has a tag. reapMu
 // guards it.
@@ -89,7 +93,7 @@ func (g *group) ownsOrphan(pid int, s processStat) bool {
 // processStat has the fields of /proc/PID/stat that identify a process's job.
 type processStat struct {
 	parent, group int
-	start         uint64 // in ticks
+	start         uint64 // the start time, in ticks since boot
 }
 
 func statOf(pid int) (s processStat, exists bool) {

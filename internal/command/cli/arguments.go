@@ -12,7 +12,7 @@ func NoArgs(c *cobra.Command, args []string) error {
 		return nil
 	}
 	f := Usagef("unexpected argument %q: this command takes no arguments", args[0])
-	f.Text += didYouMean(suggestTopLevel(c, args[0])) // as in `queues work`
+	f.Text += didYouMean(suggestTopLevel(c, args[0])) // `queues work` suggests the command work
 	if c.Flags().Lookup("prefix") != nil {
 		f.Next = "To select names by prefix, use --prefix."
 	}

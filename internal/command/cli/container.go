@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// ContainerSetting is the setting whose environment variable (see App.Env) the container image sets
-// to true.
+// ContainerSetting names the setting that tells the program that it runs in the container image.
+// The image sets its environment variable (see App.Env) to true.
 const ContainerSetting = "container"
 
 // InContainer reports whether the process runs in the container image.

@@ -37,7 +37,9 @@ func (t *ClientTLS) fill(a *App, given func(flag string) bool) error {
 		switch {
 		case !given(s.flag):
 			*s.value = os.Getenv(a.Env(s.flag))
-		case *s.value == "": // probably an unset variable; without TLS, the token would be exposed
+		// An empty flag probably comes from an unset shell variable. Ignoring it could send the token
+		// without TLS.
+		case *s.value == "":
 			return Usagef("--%s is empty: give a PEM file, or omit the flag", s.flag)
 		default:
 			t.flags += " --" + s.flag + " " + words.Shell(*s.value)

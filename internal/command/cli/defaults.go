@@ -20,15 +20,15 @@ func EmptyVariableWarning(name string) string {
 	return name + " is empty in the environment, and is ignored"
 }
 
-// IsEmptyVariable reports whether a variable is set, to the empty string.
+// IsEmptyVariable reports whether an environment variable is set but empty.
 func IsEmptyVariable(name string) bool {
 	value, set := os.LookupEnv(name)
 	return set && value == ""
 }
 
-// warnOfDefaults warns of each flag that was given a zero value that stands for its default (see
-// ZeroMeansDefault). It prints nothing for serve, which logs its own warnings, or with --json,
-// where standard error is reserved for the error object.
+// warnOfDefaults warns of each flag that the user has set to 0 or "", if that value selects the
+// flag's default (see ZeroMeansDefault). It prints nothing for serve, which logs its own warnings,
+// or with --json, where standard error is reserved for the error object.
 func (g *Globals) warnOfDefaults(c *cobra.Command) {
 	if g.JSON || c.Name() == "serve" {
 		return

@@ -73,8 +73,9 @@ func (e *Environment) namesOtherNodes() bool {
 	if len(inherited) == 0 || e.isShared.Load() {
 		return false
 	}
-	// The addresses that the members advertise may belong to another network, as when the client uses
-	// a tunnel. From this machine, they may then lead to another cluster. So they count only if the
+	// Collect the addresses that are known to belong to the client's cluster. The members may
+	// advertise addresses of another network, as when the client uses a tunnel. From this machine,
+	// those addresses could lead to another cluster. So trust the advertised addresses only if the
 	// client's own endpoints include one of them.
 	known := e.servers
 	if advertised := e.client.Advertised(); sharesNode(e.servers, advertised) {

@@ -33,11 +33,11 @@ type Globals struct {
 	stdin     bool   // a value was read from standard input
 	applied   bool   // the write was applied, so a later failure loses only its reply
 	noContact bool   // no node responded to the command
-	queriedID string // the ID given to the request command; otherwise ""
+	queriedID string // the argument of `drystone request`; otherwise ""
 
-	timeoutGiven bool // on the command line, or in the environment
+	timeoutGiven bool // the user has set the timeout, by flag or in the environment
 
-	completion *completion // nil unless a shell asks for candidates
+	completion *completion // nil except during shell completion
 }
 
 const defaultTimeout = 10 * time.Second

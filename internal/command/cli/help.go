@@ -40,7 +40,9 @@ func helpWidth(w io.Writer) int {
 	return defaultHelpWidth
 }
 
-// warnOfUnknownCommand explains why `stack push --help` has printed the help of stack.
+// warnOfUnknownCommand prints a warning if help was requested for a subcommand that c does not
+// have. For example, stack has no subcommand push, so `stack push --help` prints the help of stack,
+// and the warning explains why.
 func warnOfUnknownCommand(c *cobra.Command, args []string) {
 	if c.HasSubCommands() && len(args) > 0 && c.ArgsLenAtDash() != 0 {
 		c.PrintErrf("\nwarning: %s\n", UnknownCommand(c, args).Text)

@@ -65,5 +65,5 @@ func StartProgress(c *cobra.Command, activity string) *Progress {
 // 0.
 func (p *Progress) SetPercent(percent uint64) { p.percent.Store(percent) }
 
-// Add counts bytes. It is safe for concurrent use.
+// Add adds to the number of processed bytes. It is safe for concurrent use.
 func (p *Progress) Add(bytes int) { p.bytes.Add(int64(bytes)) }

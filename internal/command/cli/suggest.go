@@ -53,8 +53,8 @@ func suggestInGroup(group *cobra.Command, name string) []string {
 }
 
 // suggestTopLevel suggests the top-level command that is called name, or that has name as a
-// synonym. It returns nil if there is none, or if that command is c itself. It also ignores a
-// synonym for a parent command or its subcommands.
+// synonym. It returns nil if there is none, or if that command is c itself. A synonym counts only
+// if it stands for a top-level command without subcommands.
 func suggestTopLevel(c *cobra.Command, name string) []string {
 	if top := subcommand(c.Root(), name); top != nil && top != c {
 		return []string{top.CommandPath()}
@@ -80,7 +80,8 @@ func suggestAtTop(root *cobra.Command, args []string) []string {
 	for _, name := range similar {
 		candidates = append(candidates, subcommand(root, name))
 	}
-	// In `psuh work 1`, the second word is an argument of the mistyped command.
+	// If the first word looks like a typo of a command that takes arguments, as in `psuh work 1`, then
+	// the second word is an argument. Do not suggest a command for it.
 	isMistyped := slices.ContainsFunc(candidates, func(c *cobra.Command) bool {
 		return takesArguments(c) && strings.HasPrefix(args[0], c.Name()[:1])
 	})
@@ -117,7 +118,7 @@ func nestedCommands(groups []*cobra.Command, name string) (paths []string) {
 
 // similarNames returns the names of c's subcommands that are close to name, or begin with it.
 func similarNames(c *cobra.Command, name string) []string {
-	c.SuggestionsMinimumDistance = 2 // the maximum edit distance
+	c.SuggestionsMinimumDistance = 2 // despite its name, the maximum edit distance
 	return c.SuggestionsFor(name)
 }
 

@@ -76,8 +76,8 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
-// Cell formats a name or value as one field of a line: with words.Reveal on a terminal, and
-// otherwise raw.
+// Cell formats a name or value as one field of a line. If w is a terminal, it quotes a string that
+// has invisible characters (see words.Reveal). Otherwise it returns s unchanged.
 func Cell(w io.Writer, s string) string {
 	if Terminal(w) != nil {
 		return words.Reveal(s)
@@ -85,8 +85,8 @@ func Cell(w io.Writer, s string) string {
 	return s
 }
 
-// QuoteCell is like Cell on a terminal. For another writer, it quotes s with Go syntax only if s
-// could be mistaken for several fields or lines, or for a quoted name.
+// QuoteCell formats s as Cell does if w is a terminal. For any other writer, it quotes s with Go
+// syntax if s could be mistaken for several fields or lines, or for a quoted name.
 func QuoteCell(w io.Writer, s string) string {
 	if Terminal(w) != nil {
 		return words.Reveal(s)

@@ -40,8 +40,8 @@ func UnsuitableDir(dir string, err error) *Error {
 }
 
 // File returns the error for a failed operation on the data directory dir, or on a file in it. The
-// result is UnsuitableDir's error if that applies. Otherwise its message is path, followed by the
-// cause.
+// result is UnsuitableDir's error if that applies. Otherwise the message is path, followed by the
+// cause. path may also be a phrase, such as "cannot restore into DIR".
 func File(dir, path string, err error) *Error {
 	if f := UnsuitableDir(dir, err); f != nil {
 		return f

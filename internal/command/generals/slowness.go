@@ -15,9 +15,10 @@ const (
 	// reports.
 	slownessInterval = 10 * time.Second
 
-	// resendMessages is how many messages in a row must arrive for a follower to get an entry that
-	// was lost: a heartbeat, its reply, an empty AppendEntries, its reply, and the entry. A leader
-	// resends no entry before that exchange, because the first copy may only be slow.
+	// resendMessages is how many messages in a row must arrive for a follower to get an entry that was
+	// lost: a heartbeat, its reply, an empty AppendEntries, its reply, and the entry. The leader
+	// resends an entry only after the first four, because until then the original may be delayed
+	// rather than lost.
 	resendMessages = 5
 )
 

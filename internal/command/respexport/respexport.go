@@ -23,9 +23,9 @@ type Export struct {
 	deleted map[object][]streamID // by stream: entries that are pending, but were deleted
 }
 
-// Scan makes the first pass over an export. It counts the delayed items and parked jobs, for which
-// the caller must choose Write's pushDelayed. It also collects the pending stream entries that were
-// deleted, for which Write needs placeholders.
+// Scan makes the first pass over an export. It counts the delayed items and parked jobs, so that
+// the caller can decide whether Write should push them. It also collects the stream entries that
+// are pending but were deleted, because Write must add placeholder entries for them.
 func Scan(lines io.ReadSeeker) (*Export, error) {
 	e := &Export{lines: lines, deleted: map[object][]streamID{}}
 	return e, eachLine(lines, func(l *line) error {

@@ -107,7 +107,9 @@ func (c *converter) endStream(l *line) {
 	for _, id := range s.placeholders[s.leading:] {
 		c.write("XDEL", l.Name, id.String())
 	}
-	if s.leading > 0 { // XDEL would raise the highest deleted ID, which XSETID cannot reset
+	// Remove the placeholders before the first real entry with XTRIM. XDEL would raise the stream's
+	// highest deleted ID, which XSETID cannot reset.
+	if s.leading > 0 {
 		c.write("XTRIM", l.Name, "MAXLEN", formatNumber(s.entries))
 	}
 	maxDeleted := slices.MinFunc( // XSETID rejects a MAXDELETEDID above the last ID

@@ -14,10 +14,11 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Timing of watchAvailability, which polls the leader's list of members if the statuses do not
-// include the availability of the voters. A leader of release 0.6 never reports it, and before
-// cluster version 8, no leader reports it through another node. One poll is not enough: under load,
-// even a healthy follower needs a moment to receive the entries that the first list shows.
+// The polling interval and the timeout of watchAvailability. That function is the fallback for
+// statuses that lack the availability of the voters: a leader of release 0.6 never reports it, and
+// before cluster version 8, no leader reports it through another node. It must poll the member list
+// more than once, because under load, even a healthy follower needs a moment to reach the log index
+// of the first list.
 const (
 	watchBackoff = 100 * time.Millisecond
 	watchTimeout = 2 * time.Second

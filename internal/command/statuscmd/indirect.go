@@ -17,9 +17,9 @@ import (
 // time to notice a peer that has just exited.
 const reportDelay = 150 * time.Millisecond
 
-// recentContact applies to reports from release 0.2, which lack Responding. A member counts as
-// responding if the reporting node's last contact with it is more recent than this. It is shorter
-// than this command's timeout for a node's status.
+// recentContact is the threshold for reports from release 0.2, which lack the field Responding. A
+// member counts as responding if the reporting node has had contact with it within this time. The
+// threshold is shorter than this command's timeout for a node's status.
 const recentContact = time.Second
 
 // observeWithRetries is like observe, but retries while no node answers and the attempts fail
@@ -36,9 +36,9 @@ func observeWithRetries(ctx context.Context, g *cli.Globals) (o *ClusterView) {
 	return o
 }
 
-// dropDuplicates removes the entries of o.Nodes for unreachable addresses of a member that has
-// another entry. They arise when a node answers through a proxy: the command also tries the address
-// that the node advertises, and fails.
+// dropDuplicates removes duplicate entries of a member from o.Nodes, but only entries without a
+// status. Such duplicates arise when a node answers through a proxy: the command also tries the
+// address that the node advertises, and fails.
 func (o *ClusterView) dropDuplicates() {
 	listed := map[uint64]bool{}
 	for _, n := range o.Nodes {
@@ -85,7 +85,8 @@ func (o *ClusterView) askIndirectly(ctx context.Context, g *cli.Globals) {
 // not been reached. An address that no member advertises may be a load balancer, so askAgain tries
 // it up to twice for each node, in order to reach every member behind it.
 func (o *ClusterView) askAgain(ctx context.Context, g *cli.Globals) {
-	credentials, _ := g.Credentials() // a node has answered, so they are valid
+	// Credentials cannot fail here, because a node has already answered a request that used them.
+	credentials, _ := g.Credentials()
 	for _, answered := range slices.Clone(o.Nodes) {
 		if answered.Status == nil {
 			continue
@@ -138,9 +139,9 @@ func (o *ClusterView) fetchReports(ctx context.Context, g *cli.Globals) (
 	return reports
 }
 
-// withResponding returns the members that the node reporter has listed, with Responding filled in.
-// Release 0.2 never sets that field, so if no member has it, withResponding derives it from the
-// time of the last contact.
+// withResponding returns members with Responding filled in. reporter is the ID of the node that
+// listed them. Release 0.2 never sets that field, so if no member has it, withResponding derives it
+// from the time of the last contact.
 func withResponding(members []api.MemberStatus, reporter uint64) []api.MemberStatus {
 	if slices.ContainsFunc(members, func(m api.MemberStatus) bool { return m.Responding }) {
 		return members

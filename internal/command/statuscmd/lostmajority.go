@@ -14,7 +14,8 @@ import (
 // writes, so it is advised only once the voters themselves have reported that too few of them have
 // data.
 
-// LostDataHint is the advice for a majority that does not respond, and so may still have its data.
+// LostDataHint is the advice for a cluster in which a majority of the nodes does not respond. Those
+// nodes may still have their data.
 const LostDataHint = "Keep all data directories. If some are lost for good, see " +
 	"docs/operate/lost-nodes.md."
 
@@ -31,9 +32,9 @@ func (n *NodeView) IsQuarantined() bool {
 	return n.Status != nil && n.Status.Health == api.HealthQuarantined
 }
 
-// lacksMajority reports in lacks whether too few voters are running with their data to form a
-// majority. lost is true if so many voters have lost their data that starting the unreachable ones
-// would not restore a majority.
+// lacksMajority returns two results. lacks is true if too few voters are running with their data to
+// form a majority. lost is true if so many voters have lost their data that starting the
+// unreachable ones would not restore a majority.
 func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 	var voters, down, withoutData int
 	for _, n := range o.Nodes {
@@ -47,7 +48,7 @@ func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 		}
 		voters++
 	}
-	spare := (voters - 1) / 2 // the voters that a majority can do without
+	spare := (voters - 1) / 2 // how many voters may be missing from a majority
 	// A node with an empty directory lists only the nodes of its --cluster flag, and the cluster may
 	// have other voters. So the voters are known only if some node has a cluster ID.
 	knowsVoters := o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })

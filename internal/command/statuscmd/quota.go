@@ -21,7 +21,8 @@ func (o *ClusterView) formatData() string {
 	case s == nil || s.Health == api.HealthBootstrapping:
 		return ""
 	case s.Version == logProgram && s.DataBytes == 0:
-		return "" // the state of OpenDiskLog is never measured, and has no quota
+		// A node started by OpenDiskLog does not measure the size of its state, and has no quota.
+		return ""
 	case s.Settings.MaxDataBytes > 0:
 		return fmt.Sprintf("data: %s of %s (max-data-bytes)\n", words.Size(s.DataBytes),
 			words.Size(s.Settings.MaxDataBytes))
@@ -51,8 +52,8 @@ func QuotaWarning(ctx context.Context, g *cli.Globals, quota uint64) string {
 		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(share.Of(smallest.MemoryBytes)))
 }
 
-// adviseMemory returns the advice for voters whose health is memory_full. command is the command
-// line up to the subcommand, for use in a suggested command.
+// adviseMemory returns the advice for voters whose health is memory_full. command is the start of a
+// suggested command line: the part before the subcommand.
 func (o *ClusterView) adviseMemory(command string) (steps []string) {
 	var fullHeaps []uint64
 	atQuota := false

@@ -20,7 +20,7 @@ const notAsked = "not asked, because its HTTP address is not known"
 // Substrings that this file looks for in the Reason of a node's status.
 const (
 	awaitsFounders = "bootstrap is waiting for " // the node dials the other founders
-	wasRejected    = " rejected this node: "     // after "node N"
+	wasRejected    = " rejected this node: "     // as in "node 2 rejected this node: "
 	peerMismatch   = "; the peer at "            // see transport.Transport.Mismatches
 )
 
@@ -36,11 +36,14 @@ func (o *ClusterView) anyReason(part string) bool {
 	return o.anyStatus(func(s *api.Status) bool { return strings.Contains(s.Reason, part) })
 }
 
-// markUnknown sets Unknown on each node that has no status, but for which nothing shows that it is
-// down. That requires that none of the nodes that answered tries to connect to its peers. If this
-// command has itself failed to connect to a node, the node counts as down, unless some node reports
-// that a member has rejected it. In that case members are running, and their HTTP addresses may
-// merely be unreachable from here.
+// markUnknown sets Unknown on the nodes that have no status but may be running. It marks none if
+// some node that answered keeps dialling its peers, because that node can report whether they are
+// up.
+//
+// Otherwise it marks a node if this command had no address for it, or if the node rejected the
+// command's TLS settings or token. A node that the command failed to reach counts as down, with one
+// exception. If some node reports that a member has rejected it, then members are running, and
+// their HTTP addresses may merely be unreachable from here.
 func (o *ClusterView) markUnknown() {
 	if o.anyStatus(dialsPeers) {
 		return
@@ -85,8 +88,9 @@ func (o *ClusterView) judgeUnknown() (verdict, reason string) {
 	return verdict, reason
 }
 
-// hasMismatch reports whether another node has connected to node id, and found that their TLS
-// settings do not match. Node id is then running, and a restart with the same flags would not help.
+// hasMismatch reports whether another node has connected to the node with this ID, and found that
+// their TLS settings do not match. The node is then running, and a restart with the same flags
+// would not help.
 func (o *ClusterView) hasMismatch(id uint64) bool {
 	return o.anyStatus(func(s *api.Status) bool {
 		return slices.ContainsFunc(s.Members, func(m api.MemberStatus) bool {

@@ -57,7 +57,8 @@ func (o *ClusterView) print(w io.Writer) {
 		var notes []string
 		switch {
 		case s.Health == api.HealthQuarantined && s.ClusterID == "" && slices.Contains(o.Expected, n.ID):
-			// The reason that the node itself reports is out of date.
+			// The cluster already expects this node to rejoin, so the reason that the node gives for its
+			// quarantine is out of date.
 			notes = append(notes, "marked for replacement, and about to rejoin")
 		case s.Health != api.HealthOK:
 			notes = append(notes, s.Reason)

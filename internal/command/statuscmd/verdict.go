@@ -65,7 +65,7 @@ func (o *ClusterView) judge() {
 	unavailable := o.upButUnavailable()
 	available := up - len(unavailable)
 	count := fmt.Sprintf("%d of %s available", available, words.Plural(voters, "voter"))
-	down := "" // a clause that names the unreachable voters
+	down := "" // a clause that names the unreachable and the unavailable voters
 	if len(unreachable) > 0 {
 		down = "; " + words.List(unreachable) + " unreachable"
 	}
@@ -101,7 +101,8 @@ func (o *ClusterView) judge() {
 		o.Reason = fmt.Sprintf("node %d is the leader%s; %s, %s", o.Leader, down, count,
 			formatTolerance(available-majority))
 		for _, problem := range unhealthy {
-			// Skip a problem that ends with the clause in down: the leader's status names the same voters.
+			// The leader's own reason may end with the same list of unavailable voters as down. Do not print
+			// that list twice.
 			if !strings.HasSuffix(problem, down) {
 				o.Reason += "; " + problem
 			}

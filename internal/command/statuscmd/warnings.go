@@ -18,9 +18,9 @@ func (o *ClusterView) compareNodes() []string {
 }
 
 // tokensWarning returns a warning if the nodes accept different sets of tokens, and otherwise "".
-// It compares the digests of their tokens, which nodes send only to an admin. If any node sends a
-// digest, then a node that sends none, or that rejects this command's token, also counts as
-// different.
+// It compares the digests of their tokens, which nodes send only to an admin. Without any digest,
+// it cannot compare and returns "". Otherwise a node that sends no digest, or that rejects this
+// command's token, counts as having different tokens.
 func (o *ClusterView) tokensWarning() string {
 	var kinds []string
 	nodes, isAdmin := map[string][]uint64{}, false
