@@ -13,7 +13,7 @@ const maxVacant = 64
 
 // invite reserves an ID for the next incarnation that asks to join under it.
 func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
-	if q.Node == 0 { // the request names a waiting node, but was not converted to an AdminJoin
+	if q.Node == 0 { // adding a node by its address alone needs an AdminJoin instead
 		return nil, Refuse(api.CodeBadCommand, "a reservation needs a node ID of at least 1")
 	}
 	if IsMember(c.Members, q.Node) {
@@ -32,9 +32,9 @@ func invite(q api.AdminRequest, c *Configuration) (*Configuration, *Refusal) {
 	return c.withRoster(r), nil
 }
 
-// admit makes a joiner a learner, which receives the log and counts in no majority. If the joiner
-// has a predecessor, admit only dismisses the predecessor, and leaves its ID vacant. The next call
-// can then admit the joiner.
+// admit makes a joiner a learner, which receives the log and counts in no majority. If an earlier
+// start of the joiner was admitted already (see predecessor), admit only dismisses that earlier
+// incarnation, and leaves its ID vacant. The next call can then admit the joiner.
 func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	if earlier, found := predecessor(q, c, f); found {
 		return dismiss(earlier.Node, vacateID, c, f)
@@ -69,10 +69,11 @@ func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 // joiner's ID or name, is not confirmed, and is an earlier start of the joiner's directory or of a
 // copy of that directory.
 //
-// The leader may not know that a member is confirmed, if the member has been down since the
-// leader's process started. A copy of its directory can then take its place. This affects a founder
-// (if the copy was made after it had met another founder), a learner that is not promoted yet, and
-// before cluster version 8 also a non-voter.
+// A member is confirmed once it is known to have stored its admission. The leader may have missed
+// that, if the member has been down since the leader's process started. A copy of the member's
+// directory can then take its place. This can happen to a learner that is not promoted yet, to a
+// non-voter before cluster version 8, and to a founder whose directory was copied after it had met
+// another founder.
 //
 // A leader of release 0.6 dismisses no predecessor. Under such a leader, a node that has crashed
 // during its join needs `member replace`.
@@ -94,7 +95,7 @@ func (p *Peers) IsConfirmed(member Entry, c *Configuration) bool {
 }
 
 // joinerID returns the node ID under which an incarnation is to be admitted. A request without an
-// ID gets the one that is vacant under its name, or else an unused one.
+// ID gets the vacant ID that has the joiner's name, or else an unused ID.
 func joinerID(q api.AdminRequest, c *Configuration) (uint64, *Refusal) {
 	if e, isRetry := c.Roster.FindIncarnation(q.Incarnation); isRetry {
 		if q.Node != 0 && q.Node != e.Node {

@@ -11,11 +11,11 @@ import (
 type disposal bool
 
 const (
-	spendID  disposal = false // it is never used again
-	vacateID disposal = true  // it waits for another incarnation
+	spendID  disposal = false // the ID is never used again
+	vacateID disposal = true  // the ID stays reserved for a replacement
 )
 
-// dismiss removes a member, or cancels the vacancy of an ID.
+// dismiss removes a member, or cancels the reservation of a vacant ID.
 func dismiss(node uint64, d disposal, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	if !IsMember(c.Members, node) {
 		return dismissAbsent(node, d, c)
@@ -74,13 +74,13 @@ func checkQuorum(voters []raft.NodeID, node uint64, f *Facts) *Refusal {
 }
 
 // dismissOnRequest dismisses a member at an operator's request, with one more check than dismiss.
-// If the member is an available voter, a majority of the remaining voters must be available too, or
-// every write would wait for one of them. Writes do not depend on any other member, so its
-// dismissal skips this check.
+// If the member is an available voter (one that can acknowledge a write now), a majority of the
+// remaining voters must be available too. Otherwise writes would stop. A learner or an unavailable
+// voter needs no such check, because no write depends on it.
 //
-// The refusal is transient, so the request waits for voters that are running but not available yet.
-// It does not wait if too many voters are down, because the operator has then probably named the
-// wrong node.
+// The refusal of this check is transient, so the request waits for voters that are running but not
+// available yet. If too many voters are down, dismiss refuses the request at once, because the
+// operator has then probably named the wrong node.
 func dismissOnRequest(
 	node uint64, d disposal, c *Configuration, f *Facts,
 ) (*Configuration, *Refusal) {
@@ -105,9 +105,10 @@ func IsDismissal(q api.AdminRequest) bool {
 	return q.Op == api.AdminRemove || q.Op == api.AdminReplace
 }
 
-// CheckOvertaken refuses a waiting request to dismiss node if another member was dismissed between
-// the committed configurations before and now. The operator's decision was based on a membership
-// that has changed since, and the other dismissal may have been meant to correct this request.
+// CheckOvertaken refuses a request to dismiss node if another member was dismissed while the
+// request waited. before and now are the committed configurations at the start of the wait and at
+// present. The operator's decision was based on a membership that has changed since, and the other
+// dismissal may have been meant to correct this request.
 func CheckOvertaken(node uint64, before, now *Configuration) *Refusal {
 	hasLeft := func(id raft.NodeID) bool {
 		held, _ := before.Roster.Holder(uint64(id))
@@ -166,9 +167,10 @@ func repair(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Re
 	case !isMember:
 		return nil, nil
 
-	// A connected member is not damaged: the request is late, or comes from a copy of its directory.
-	// If the member is not connected but still counts as responding, it may have restarted quickly, or
-	// this leader is new. The refusal is then transient.
+	// The member is in contact with the leader, so it is not damaged: the repair request is late, or
+	// comes from a copy of its directory. But a member without a connection may count as responding
+	// only because it has restarted quickly, or because this leader is new. In that case the refusal
+	// is transient.
 	case f.isConnected(id) || f.responds(id):
 		refusal := Refuse(api.CodeMemberExists, "the leader, node %d, is still in contact with a "+
 			"healthy node %d; if this directory is a copy, stop this process", f.Raft.ID, q.Node)
@@ -187,8 +189,9 @@ func repair(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Re
 }
 
 // HandsOverFirst reports whether a request dismisses the leader, which then first hands leadership
-// to another voter (thesis §4.2.2). If it dismissed itself while the log grows, no other node might
-// have the whole log, and all would wait for an election timeout.
+// to another voter (thesis §4.2.2). If the leader dismissed itself while the log grows, it might
+// leave no node with the whole log to hand over to. The cluster would then have to wait for an
+// election timeout.
 func HandsOverFirst(q api.AdminRequest, s raft.Status) bool {
 	return IsDismissal(q) && raft.NodeID(q.Node) == s.ID &&
 		s.Role == raft.Leader && !s.Members.Joint() && IsMember(s.Members, q.Node)

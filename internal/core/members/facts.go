@@ -16,18 +16,18 @@ type Facts struct {
 
 	// QuietTicks is the longest silence, in ticks, after which a follower still counts as responding.
 	QuietTicks int
-	Applied    []raft.NodeID // the learners that have applied the log: see Promoter.HasApplied
+	Applied    []raft.NodeID // the learners that have caught up: see Promoter.HasApplied
 
 	Available []raft.NodeID // the voters that can acknowledge a write now: see health.Tracker
-	// KnowsUnavailable is false while the leader is so new that a voter which is missing from
-	// Available may be available all the same.
+	// KnowsUnavailable is set once this node has led for long enough to trust Available. Before that,
+	// a voter may be missing from Available only because it has not reported yet.
 	KnowsUnavailable bool
 }
 
 // Peers holds a node's information about the members that does not come from the log.
 type Peers struct {
-	Contacts []Contact              // including one for the node itself
-	Founders []storage.PeerIdentity // with the addresses that they advertised at the founding
+	Contacts []Contact              // one for each peer, and one for this node
+	Founders []storage.PeerIdentity // the first members, with their addresses at the founding
 }
 
 // Contact holds the values that a node has announced in its last handshake.
@@ -38,7 +38,7 @@ type Contact struct {
 	Name        string
 	Supports    uint64 // the highest cluster version that its release supports
 	Connected   bool
-	TookPart    bool // it belonged to the cluster at that handshake
+	TookPart    bool // its last handshake named a cluster, so it had stored its membership
 	HasRESP     bool // it has a Redis port
 }
 
@@ -102,7 +102,8 @@ func (f *Facts) News(inForce *Configuration) string {
 	return news
 }
 
-// announced returns the configuration in force, with the members' announcements in its roster.
+// announced returns the configuration in force, with its roster updated from the members'
+// handshakes: see announce.
 func (f *Facts) announced() *Configuration {
 	c := ConfigurationOf(f.Raft.Members)
 	c.Roster = f.announce(c)

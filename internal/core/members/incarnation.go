@@ -22,11 +22,12 @@ import (
 
 const stemDigits = 16
 
-// NewIncarnation returns the incarnation that an empty directory stores. It has only a stem.
+// NewIncarnation returns the incarnation that an empty directory stores. Its first half is the
+// stem, which all starts of the directory share, and its second half is zero.
 func NewIncarnation(stem uint64) string { return fmt.Sprintf("%016x%016x", stem, 0) }
 
-// IsStem reports whether an incarnation is a result of NewIncarnation. Releases up to 0.6 drew all
-// digits at random.
+// IsStem reports whether an incarnation has only a stem, followed by zeros, as NewIncarnation makes
+// it. An incarnation from release 0.6 or earlier does not, because all its digits are random.
 func IsStem(incarnation string) bool {
 	return len(strings.TrimRight(incarnation, "0")) <= stemDigits
 }

@@ -24,10 +24,10 @@ func ValidOrigin(o storage.Origin) bool {
 	return o.IsZero() || err == nil && len(id) == 16 && o.Index < 1<<62 && o.Term < 1<<62
 }
 
-// Admitted returns the value of raft.Config.Admitted for a directory. In a restored cluster it is
-// at least the index of the snapshot with the restored data. So a node without that data never
-// campaigns, and no node votes for a candidate without it, however many of the directories are
-// empty.
+// Admitted returns the value of raft.Config.Admitted for a directory: the log index at which it
+// became a member. In a restored cluster the result is at least the index of the snapshot with the
+// restored data. This keeps a node without that data from campaigning, and keeps all nodes from
+// voting for a candidate without it, even if most directories are empty.
 func Admitted(id storage.Identity) raft.Index {
 	return max(raft.Index(id.Admitted), id.Origin.Base().Index)
 }
@@ -40,8 +40,8 @@ func CheckOrigin(a, b wire.Hello) wire.HelloReply {
 		a, b = b, a
 	}
 	if a.Origin == "" || b.Origin != "" && b.Origin == a.Cluster {
-		// Make a the node with restored data. If one node was restored from the other's cluster, a is the
-		// restored one.
+		// Swap the hellos, so that the variable a is the node with restored data. If both have such data,
+		// and one was restored from the other's cluster, a is that later restore.
 		a, b = b, a
 	}
 	if a.Origin == "" {

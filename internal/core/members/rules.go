@@ -29,8 +29,8 @@ type Rules struct {
 // supports.
 func RulesOf(version uint64) Rules { return LeaderRules(version, version) }
 
-// LeaderRules returns the rules of a leader that has applied the cluster version applied, and
-// requires joiners to support the version required.
+// LeaderRules returns the rules for a leader. applied is the cluster version that the leader has
+// applied, and required is the version that a joiner must support.
 func LeaderRules(applied, required uint64) Rules {
 	return Rules{
 		Version:           applied,
@@ -43,8 +43,8 @@ func LeaderRules(applied, required uint64) Rules {
 	}
 }
 
-// TooEarly returns the refusal of a name or a non-voter in a cluster whose version is too old for
-// them.
+// TooEarly returns the refusal for a request that needs member names or non-voters, in a cluster
+// whose version does not allow them yet.
 func (r Rules) TooEarly() *Refusal {
 	return Refuse(api.CodeNeedsUpgrade, "non-voters and names of members need cluster version %d, "+
 		"but this cluster is at version %d: upgrade all nodes, and run them without --hold-upgrades",

@@ -39,13 +39,14 @@ func (m *Membership) locate(node uint64, found search.Route) string {
 	case c.connected:
 		return cmp.Or(route, advertised)
 
-	// Dial a vacant ID too, which wakes a node that waits to be added. That node may be at the address
-	// of the ID's former holder.
+	// Dial a vacant ID too, because a node that waits to be added sends its join request only once a
+	// member dials it. That node may be at the address of the ID's former holder.
 	case config.Roster.Vacant(node):
 		vacancy := config.Roster.Newest(node)
 		return cmp.Or(route, vacancy.Peer, held.Peer, m.config.Cluster[node], recorded)
 	}
-	// Until its log lists the members, a new member dials the addresses that it received in its grant.
+	// Until its log lists the members, a new member dials the addresses from the answer to its join
+	// request.
 	return found.Address
 }
 
@@ -75,13 +76,13 @@ func (m *Membership) isDialFrom(cluster string, h wire.Hello) bool {
 	return h.Cluster == cluster && h.To == m.identity.Node && members.Valid(h.Incarnation, h.Peer)
 }
 
-// addDialer adds the address of the peer that has dialed with hello h to list. This node tries the
-// addresses of list one after another, and has reached the index next. The new address goes right
-// after that index, because the other addresses may be out of date.
+// addDialer adds the address of a peer that has dialed this node to list. h is the peer's hello.
+// This node tries the addresses of list in order, and next is its current position. The new address
+// is inserted right after that position, because the other addresses may be out of date.
 //
-// If the same peer has dialed before from another address, the new address replaces that one. So a
-// removed member, which this node cannot tell from a current one, takes only one place in the list,
-// and displaces no other address.
+// If the same peer has dialed before from another address, the new address replaces the old one. So
+// no peer can fill the list, not even a removed member, which this node cannot tell from a current
+// one.
 func (m *Membership) addDialer(list []string, next int, h wire.Hello) []string {
 	if len(m.appendPeers(slices.Clip(list), h.Peer)) == len(list) {
 		return list

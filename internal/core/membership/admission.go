@@ -22,8 +22,8 @@ func (m *Membership) JoinRequest(h wire.Hello) (q api.AdminRequest, verdict wire
 	switch {
 	case m.startup != nil:
 		return q, m.refuseDuringStartup(h)
-	// Give no details: this node's status may quote the joiner's status, which would quote this answer
-	// again.
+	// This node is a joiner too. Do not put its status into the refusal: two joiners that ask each
+	// other would quote each other's status in ever longer messages.
 	case m.joining != nil:
 		return q, refuse(wire.HelloNotNow, "it has not joined a cluster either")
 	case h.Features&wire.FeatureRepair != 0:
@@ -49,9 +49,9 @@ func (m *Membership) checkJoinerData(h wire.Hello) wire.HelloReply {
 	return verdict
 }
 
-// checkCopy refuses a joiner that presents the incarnation of a confirmed member. Such a joiner
-// runs on a copy of that member's directory, and the directory was created by release 0.6 or
-// earlier.
+// checkCopy refuses a joiner that presents the incarnation of a confirmed member, and so runs on a
+// copy of that member's directory. This happens only with a directory that release 0.6 or earlier
+// has created, because a newer directory joins under a new incarnation at each start.
 func (m *Membership) checkCopy(h wire.Hello) wire.HelloReply {
 	peers := m.peers()
 	e, listed := m.applied.Roster.FindIncarnation(h.Incarnation)
@@ -72,7 +72,7 @@ func (m *Membership) checkVersion(q api.AdminRequest) wire.HelloReply {
 	}
 	code := wire.HelloNotNow
 	if q.NonVoter && !m.rules.NamesSoon {
-		code = wire.HelloVersion // the joiner's health is then needs_upgrade
+		code = wire.HelloVersion // the joiner then reports its health as needs_upgrade
 	}
 	return refuse(code, "%s", m.rules.TooEarly().Detail)
 }
@@ -91,7 +91,7 @@ func (m *Membership) joinRequestOf(h wire.Hello) api.AdminRequest {
 	return q
 }
 
-// joinRequestFor converts an operator's request add into the join request of the node to be added.
+// joinRequestFor converts add, an operator's request to add a node, into that node's join request.
 // h is the hello that the leader has received from the address add.Peer.
 func (m *Membership) joinRequestFor(
 	add api.AdminRequest, h wire.Hello,

@@ -51,14 +51,14 @@ func (m *Membership) meetFounder(h wire.Hello) {
 	founder := storage.PeerIdentity{Node: h.Node, Incarnation: h.Incarnation, Peer: h.Peer}
 	isNew, _ := m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
 	if isNew && m.Hello().Lineup != "" {
-		m.hangUpAll() // reconnect, so that the new handshakes carry the lineup
+		m.hangUpAll() // reconnect, to show the peers which founders this node has met
 	}
 	m.formCluster()
 }
 
 // formCluster takes the next step in forming the cluster, once this node has met all founders. It
-// does nothing if a founder has already formed another cluster, with an earlier incarnation of some
-// founder.
+// does nothing if a peer has already formed a cluster with another ID, which happens if some
+// founder's directory was emptied during the bootstrap.
 func (m *Membership) formCluster() {
 	if m.bootstrap == nil || m.saving != nil || !m.begun || !m.bootstrap.Complete() {
 		return
@@ -99,9 +99,9 @@ func (m *Membership) peerOutside(cluster string) *contact {
 	})
 }
 
-// protectDatabases returns ErrWouldErase if a founder's service has a database that records a log
-// position, and so holds data of an earlier cluster. That founder's data directory is probably just
-// not mounted, and the database may be the only copy of the data.
+// protectDatabases returns ErrWouldErase if the application of any founder has a database with data
+// of an earlier cluster. Such a founder probably looks new only because its data directory is not
+// mounted, and its database may be the only copy of the data.
 func (m *Membership) protectDatabases() error {
 	var holders []uint64
 	for _, node := range m.listed() {

@@ -16,14 +16,14 @@ import (
 type contact struct {
 	node      uint64
 	hello     wire.Hello // the peer's hello in the last handshake that both sides accepted
-	http      string     // its HTTP address, from a refused handshake since then
-	heardMs   uint64     // when its last message arrived
-	trusted   bool       // that handshake is valid under this node's present identity
-	connected bool       // it is trusted, and no connection has broken since
-	wiped     bool       // it has come with an empty directory since that handshake
+	http      string     // the peer's HTTP address, if a later, refused handshake has given it
+	heardMs   uint64     // when the peer's last message arrived
+	trusted   bool       // the peer's hello is acceptable under this node's present identity
+	connected bool       // the peer is trusted, and no connection has broken since its hello
+	wiped     bool       // a later hello under this ID came from another, empty directory
 
-	refusal string         // why the peer refuses this node, or "" if no refusal is known
-	code    wire.HelloCode // the code of that refusal
+	refusal string         // why the peer refuses this node or conflicts with it; "": no known cause
+	code    wire.HelloCode // the code of the last refusal
 }
 
 // contact returns the contact with a peer, which it creates if there is none.
@@ -55,7 +55,8 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 	if c.hello.Peer != "" && c.hello.Peer != h.Peer { // it has moved
 		m.search.Forget(h.Node)
 	}
-	// No call of Lost follows a hang-up, so a peer that is not trusted must not count as connected.
+	// An untrusted peer is hung up on below, and the node does not call Lost after a hang-up. So that
+	// peer must not be marked as connected here.
 	*c = contact{node: h.Node, hello: h, heardMs: now, connected: trusted, trusted: trusted}
 	if !trusted { // the peer receives the reason in its next handshake
 		m.effects.HangUp = append(m.effects.HangUp, raft.NodeID(h.Node))
@@ -96,8 +97,8 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 			return
 		}
 	}
-	// Members refuse the handshakes of a node without a cluster. Keep their HTTP addresses for this
-	// node's status anyway, so that `drystone status` can query the members directly.
+	// Members refuse this node's handshakes while it has no cluster. Keep each member's HTTP address
+	// for this node's status anyway, so that `drystone status` can query the members directly.
 	if r.Hello.Node == c.node && m.Hello().Cluster == "" && !m.identity.Restored() {
 		c.http = r.Hello.HTTP
 	}
@@ -106,15 +107,16 @@ func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
 	}
 	r = m.explainRefusal(r)
 	m.recordRefusal(c, r)
-	// HelloRemoved also makes a founder join. The leader dismisses the founder's pledged incarnation
-	// (incarnation.go) when an earlier start of this node has begun to join in its place.
+	// A founder must also join after HelloRemoved. It gets that verdict if an earlier start of this
+	// node had begun to join, because the leader has then dismissed the incarnation that the node
+	// stored as a founder (incarnation.go).
 	mustJoin := r.Code == wire.HelloVacant || r.Code == wire.HelloRemoved
 	switch {
 	case mustJoin && m.bootstrap != nil && m.saving == nil:
 		m.log(health.Info, "the cluster expects this node to join; sending a join request")
 		m.beginJoin(m.joinAddresses())
 	case r.Code == wire.HelloRemoved:
-		m.onRemoved(r.Detail) // one peer is enough, because it reports a committed entry
+		m.onRemoved(r.Detail) // trust a single peer, because it reports a committed removal
 	}
 }
 
@@ -144,7 +146,7 @@ func (m *Membership) recordRefusal(c *contact, r wire.HelloReply) {
 	case wire.HelloNotNow:
 		level = health.Info // the peer is joining or starting
 	case wire.HelloVacant:
-		level = health.Debug // this node is about to join, and logs that
+		level = health.Debug // this node is about to join, which has its own log line
 	}
 	if c.refusal != text {
 		m.log(level, text)

@@ -10,8 +10,9 @@ import (
 // of its former cluster keep dialing it.
 
 const (
-	// A member redials a peer that refuses it about every second. Require calls over some time,
-	// because a single call may only mean that an address has just passed from one node to another.
+	// A refused member of another cluster dials this node again about every second. Its calls count
+	// only once they have continued for minCallingMs, because a single call may only mean that an
+	// address has just passed from one node to another.
 	minCallingMs = 2000
 	maxCallGapMs = 10_000
 )
@@ -28,7 +29,7 @@ type foreignCalls struct {
 func (m *Membership) recordForeignCall(now uint64, h wire.Hello) {
 	id, calls := &m.identity, &m.foreignCalls
 	formedAlone := id.Cluster != "" && id.Admitted == 0 && len(id.Peers) == 1
-	// A cluster ID has the same format as an incarnation.
+	// members.Valid checks an incarnation, but a cluster ID has the same format.
 	isClusterID := h.Cluster != "" && members.Valid(h.Cluster, "")
 	if !formedAlone || h.To != id.Node || h.Cluster == id.Cluster || !isClusterID {
 		return

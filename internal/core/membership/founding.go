@@ -27,24 +27,24 @@ import (
 // cluster needs a handshake with every founder, so two lists that share a node cannot both form a
 // cluster.
 
-// maxListBytes bounds an encoded list, so that a hello with it fits wire.MaxHelloBytes.
+// maxListBytes bounds an encoded list of founders, so that a hello with it fits wire.MaxHelloBytes.
 const maxListBytes = 4096
 
 // founding is a list of founders that this node proposes, or has stored.
 type founding struct {
 	addresses []string // sorted; the position of an address gives the node ID
-	encoded   string   // for wire.Hello.Founders
+	encoded   string   // the addresses as JSON, for wire.Hello.Founders
 	isStored  bool
 	findings  map[string]Finding // by address; none before the first answer or timeout
 
-	hasCallEnded bool // see EndCall
+	hasCallEnded bool // the call of Node.Bootstrap has returned; see EndCall
 }
 
 // Finding is the result of comparing this node's list of founders with the answer from one address
 // on that list.
 type Finding struct {
 	Kind   FindingKind
-	Detail string // a sentence for the caller; "" if the node agrees
+	Detail string // a message for the caller of Node.Bootstrap; "" if the node agrees
 }
 
 // FindingKind orders findings by their severity.
@@ -54,7 +54,7 @@ type FindingKind uint8
 const (
 	Agrees       FindingKind = iota
 	Pending                  // the node does not answer, or has no list yet
-	Conflicts                // the node must be changed before it can found this cluster
+	Conflicts                // the node's list, settings or release rule out this cluster
 	OtherCluster             // the node is a member of a cluster
 )
 
@@ -96,7 +96,7 @@ func (m *Membership) Propose(addresses []string) error {
 	return nil
 }
 
-// checkProposal returns an error unless this node can be a founder on the list.
+// checkProposal returns an error unless this node can be one of the founders that f lists.
 func (m *Membership) checkProposal(f *founding) error {
 	self, id := m.config.Hello.Peer, m.identity.Node
 	position := uint64(slices.Index(f.addresses, self) + 1)
@@ -120,9 +120,9 @@ func (m *Membership) checkProposal(f *founding) error {
 	return nil
 }
 
-// EndCall marks the end of a call of Node.Bootstrap. It withdraws the proposal, unless another node
-// has the same list and no node conflicts with it. A proposal that stays can still form the cluster
-// when its last founder starts, without another call at this node.
+// EndCall marks the end of a call of Node.Bootstrap. It withdraws the proposed list of founders,
+// unless another node has the same list and no node conflicts with it. A proposal that is kept can
+// still form the cluster when the last founder starts, without another call at this node.
 func (m *Membership) EndCall() {
 	if !m.isProposing() {
 		return
@@ -145,7 +145,7 @@ func (f *founding) countAgreeing() (count int) {
 
 func (m *Membership) isProposing() bool { return m.founding != nil && !m.founding.isStored }
 
-// hasStoredList reports whether this node has stored a list, or is storing it.
+// hasStoredList reports whether this node has stored a list of founders, or is storing it.
 func (m *Membership) hasStoredList() bool { return m.founding != nil && m.founding.isStored }
 
 // onProposalAnswered handles the hello of the node at a proposed address. The hello is zero if no
@@ -162,9 +162,9 @@ func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
 	}
 }
 
-// storeIfAgreed stores the proposed list once all other listed nodes have it in their hellos. If a
-// subset were enough, the nodes of that subset would be bound to a list that the others may never
-// propose.
+// storeIfAgreed stores the proposed list of founders once all other listed nodes have it in their
+// hellos. It waits for all of them because a stored list is final: a node that stored it earlier
+// would be bound to a list that the others may never propose.
 func (m *Membership) storeIfAgreed() {
 	f := m.founding
 	isJoining := m.saving != nil || m.joining.inFlight
@@ -179,7 +179,7 @@ func (m *Membership) storeIfAgreed() {
 		founder := storage.PeerIdentity{Node: uint64(i + 1), Peer: address}
 		if address == m.config.Hello.Peer {
 			id.Node = founder.Node
-			founder.Incarnation = id.Incarnation // this node's pledge: see incarnation.go
+			founder.Incarnation = id.Incarnation // keep it through a crash: see incarnation.go
 		}
 		id.Peers = append(id.Peers, founder)
 	}
@@ -200,9 +200,9 @@ func (m *Membership) beginFounding() {
 	m.beginBootstrap()
 }
 
-// onFounderRefused handles a peer's refusal of a handshake while this node has a stored list. It
-// reports whether the peer is a member of the cluster of that list, which has formed without this
-// node.
+// onFounderRefused handles a peer's refusal of a handshake while this node has a stored list of
+// founders. It reports whether the peer has already formed the cluster of those founders, without
+// this node.
 func (m *Membership) onFounderRefused(node uint64, r wire.HelloReply) (isOwnCluster bool) {
 	address := m.config.Cluster[node]
 	if address == "" || r.Hello.Incarnation == "" { // not an answer to this node's dial
@@ -218,23 +218,24 @@ func (m *Membership) onFounderRefused(node uint64, r wire.HelloReply) (isOwnClus
 	return false
 }
 
-// recordFinding records the finding for a listed address. A Pending finding does not overwrite a
-// conflict: the other node withdraws its list when its own call fails, which would hide the
-// conflict.
+// recordFinding compares the hello from a founder's address with this node's list of founders, and
+// records the result. A Pending result does not overwrite an earlier conflict. The other node
+// withdraws its list when its own call of Node.Bootstrap fails, and then looks merely pending,
+// which would hide the conflict.
 func (m *Membership) recordFinding(address string, h wire.Hello, isOtherCluster bool) {
 	finding := m.classify(address, h, isOtherCluster)
 	before := m.founding.findings[address]
 	if finding.Kind == Pending && before.Kind > Pending {
 		return
 	}
-	// Log the conflict, because there may be no call of Node.Bootstrap left to return it.
+	// Log the conflict, because the call of Node.Bootstrap that would return it may have ended.
 	if finding.Kind > Pending && finding != before && m.founding.isStored {
 		m.log(health.Warn, "cannot form a cluster", "cause", finding.Detail)
 	}
 	m.founding.findings[address] = finding
 }
 
-// classify returns the finding for the hello at a listed address.
+// classify compares the hello from a listed address with this node's list of founders.
 func (m *Membership) classify(address string, h wire.Hello, isOtherCluster bool) Finding {
 	found := func(kind FindingKind, format string, args ...any) Finding {
 		return Finding{kind, "the node at " + words.Quote(address) + " " + fmt.Sprintf(format, args...)}
@@ -308,7 +309,7 @@ func (m *Membership) FoundingObstacle() (worst Finding) {
 			details = append(details, finding.Detail)
 		}
 	}
-	if worst.Kind > Pending { // each has its own advice, and one is enough to act on
+	if worst.Kind > Pending { // report only the first conflict, whose advice is enough to act on
 		details = details[:1]
 	}
 	worst.Detail = strings.Join(details, "; ")

@@ -19,7 +19,8 @@ func (m *Membership) Check(now uint64, h wire.Hello) wire.HelloReply {
 		return verdict
 	}
 	m.onDialed(h)
-	// The peer has stored its list of founders. Use this hello, without waiting for an inquiry.
+	// The peer has stored its list of founders. Compare that list with this node's proposal now,
+	// instead of waiting until this node has fetched the peer's hello.
 	if h.Features&wire.FeatureFounder != 0 {
 		m.onProposalAnswered(h.Peer, h)
 	}
@@ -65,7 +66,8 @@ func (m *Membership) checkIDs(h wire.Hello) wire.HelloReply {
 		return refuse(wire.HelloWrongNode, "both nodes have ID %d: two nodes were started with the "+
 			"same --id", self)
 	case h.Node == 0 || h.Incarnation == "" || !members.Valid(h.Incarnation, h.Peer):
-		// These values would enter the roster, which every node must always be able to decode.
+		// The ID, incarnation and address would be stored in the roster, which every node must be able to
+		// decode.
 		return refuse(wire.HelloVersion, "node %d sent an invalid node ID, data directory ID or peer "+
 			"address in its handshake with node %d", h.Node, self)
 	}
@@ -106,9 +108,9 @@ func (m *Membership) checkOutsider(h wire.Hello) wire.HelloReply {
 }
 
 // mayBeRestartOf reports whether a peer without a cluster may be a restart of the process that was
-// admitted. A restart usually presents a later incarnation. But if the node pledged an incarnation
-// as a founder before it joined, it presents that earlier incarnation again after each restart,
-// until it has stored its grant.
+// admitted. A restart usually presents a later incarnation. The exception is a node that began as a
+// founder, stored its incarnation, and then joined under a later one. Each of its restarts presents
+// the stored, earlier incarnation, until the node has stored its admission.
 func mayBeRestartOf(admitted members.Entry, h wire.Hello) bool {
 	return members.Supersedes(h.Incarnation, admitted.Incarnation) ||
 		!admitted.Confirmed && members.Supersedes(admitted.Incarnation, h.Incarnation)

@@ -9,13 +9,13 @@ import (
 )
 
 // A process without a cluster presents an incarnation of its own, so that copies of its directory
-// cannot act as the same member: see members.Derive. That incarnation is stored with the grant, or
-// with the cluster that the founders form.
+// cannot act as the same member: see members.Derive. The node stores that incarnation when it has
+// been admitted to a cluster, or has formed one.
 //
-// A founder stores it earlier. Its peers may form the cluster as soon as they have met it, so it
-// must keep its incarnation through a crash. It therefore pledges the incarnation, by storing it,
-// before it accepts the first peer. A copy of the directory that is made afterwards has the same
-// incarnation, and the peers must refuse it: see checkLateFounder.
+// A founder must store its incarnation earlier than that. Its peers may form the cluster as soon as
+// they have met it, so the incarnation must survive a crash. The founder therefore stores it before
+// it accepts the first peer, which is called its pledge. A copy of the directory that is made
+// afterwards has the same incarnation, and the peers must refuse that copy: see checkLateFounder.
 
 // founderIncarnation returns the incarnation under which this process forms a cluster.
 func (m *Membership) founderIncarnation() string {
@@ -25,12 +25,14 @@ func (m *Membership) founderIncarnation() string {
 	return members.Derive(m.stored, 2*m.identity.Boot, m.config.Random)
 }
 
-// joinerIncarnation returns the incarnation under which this process joins. It supersedes the
-// result of founderIncarnation, and the incarnations of all earlier starts.
+// joinerIncarnation returns the incarnation under which this process joins. Its counter is higher
+// than that of founderIncarnation and of all earlier starts, so it can take over their admission
+// (members.Supersedes).
 //
-// A directory that a release up to 0.6 has created keeps its incarnation while it waits to be
-// added, because programs may have recorded it. Only the node at the added address is dialed, and
-// checkCopy refuses the other copies.
+// The exception is a directory from release 0.6 or earlier that waits to be added. It keeps its
+// stored incarnation, because a program may have recorded the value that the old release reported.
+// Copies of such a directory present the same incarnation. But the members dial only the address
+// that the operator has added, and checkCopy refuses another copy once the first has joined.
 func (m *Membership) joinerIncarnation(isWaiting bool) string {
 	if isWaiting && !members.IsStem(m.stored) && !m.hasPledged() {
 		return m.stored
@@ -38,7 +40,8 @@ func (m *Membership) joinerIncarnation(isWaiting bool) string {
 	return members.Derive(m.stored, 2*m.identity.Boot+1, m.config.Random)
 }
 
-// pledge begins to store a founder's incarnation. The identity then lists it as the only founder.
+// pledge begins to store this founder's incarnation, so that it survives a crash. The stored
+// identity lists this node as the only founder.
 func (m *Membership) pledge() {
 	if m.saving == nil {
 		id := m.identity
@@ -68,9 +71,10 @@ func (m *Membership) mayStillForm(h wire.Hello) bool {
 	return isFounder
 }
 
-// checkLateFounder returns the verdict on a founder that has not formed the cluster, although this
-// node has. That peer has crashed or missed a handshake during the bootstrap, or it is a copy of a
-// founder that has already acted as a member.
+// checkLateFounder returns the verdict on a founder that is still in its bootstrap, although this
+// node has formed the cluster. Either that peer has crashed or missed a handshake during the
+// bootstrap, or it runs on an old copy of the directory of a founder that has already acted as a
+// member.
 func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	if verdict := m.checkRelease(h); verdict.Code != wire.HelloOK {
 		return verdict
@@ -79,7 +83,7 @@ func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	wasMet := met.Incarnation == h.Incarnation
 	isSameProcess := wasMet && met.Boot == h.Boot && met.Life == h.Life
 	switch {
-	case isSameProcess: // this hello may predate one that the peer has sent as a member
+	case isSameProcess: // not a copy; at worst, its hello from the bootstrap has arrived late
 		return wire.HelloReply{}
 	case wasMet && met.Cluster != "":
 		return refuse(wire.HelloWiped, "node %d has a copy of its data directory from before cluster %s "+
@@ -89,8 +93,9 @@ func (m *Membership) checkLateFounder(h wire.Hello) wire.HelloReply {
 	case m.inForce == nil:
 		return refuse(wire.HelloNotNow, "node %d is reading its log", id.Node)
 	case m.term > id.Origin.Base().Term:
-		// An election has begun, in which another copy of this founder may have voted. The founder must
-		// therefore join instead. A majority has existed without it, so a leader can admit it.
+		// An election has begun, in which a copy of this founder may have voted, so the founder must join
+		// like a new node. That is possible because the election shows that a majority has run without
+		// it, and can elect a leader to admit it.
 		return refuse(wire.HelloVacant, "cluster %s has held an election without node %d, which must "+
 			"send a join request", id.Cluster, h.Node)
 	}

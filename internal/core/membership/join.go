@@ -32,10 +32,10 @@ type joining struct {
 	addresses []string
 	next      int               // the position of the address to ask next
 	refusal   string            // the text of the last refusal
-	code      wire.HelloCode    // the code of that refusal
+	code      wire.HelloCode    // the code of the last refusal
 	logged    map[string]string // the last refusal that was logged, by address
 
-	isWaiting bool // it is a waiting node, and addresses has the member that dialed it last
+	isWaiting bool // the node waits to be added; addresses holds the member that dialed it last
 	inFlight  bool // a JoinAttempt is under way
 }
 
@@ -75,9 +75,9 @@ func (m *Membership) sendJoin(afterMs uint64) {
 	m.effects.Join = &JoinAttempt{Address: j.addresses[j.next], AfterMs: afterMs}
 }
 
-// onDialed handles an incoming handshake at a joiner. A waiting node sends its join request to the
-// member that has dialed it. A node that rejoins during a repair adds that member to its list of
-// addresses, because all members may have moved.
+// onDialed handles an incoming handshake at a joiner. A node that waits to be added sends its join
+// request to the member that has dialed it. A node that rejoins during a repair adds that member to
+// its list of addresses, because all members may have moved.
 func (m *Membership) onDialed(h wire.Hello) {
 	j, self := m.joining, m.identity.Node
 	if j != nil && m.repair != nil && m.isDialFrom(m.repair.Cluster, h) {
@@ -124,7 +124,7 @@ func (m *Membership) onJoinAnswered(address string, r *wire.HelloReply) {
 	}
 	text := m.acceptGrant(r)
 	if text == "" {
-		j.inFlight = true // no further request is needed
+		j.inFlight = true // admitted: leave the flag set, so that no further request is sent
 		return
 	}
 	j.refusal = text
@@ -132,8 +132,8 @@ func (m *Membership) onJoinAnswered(address string, r *wire.HelloReply) {
 	m.retryJoin(address, text)
 }
 
-// acceptGrant begins to store the identity from the grant in an answer. If the answer has no usable
-// grant, it returns the reason.
+// acceptGrant begins to store the member identity that the answer to a join request grants. If the
+// answer has no usable grant, it returns the reason.
 func (m *Membership) acceptGrant(r *wire.HelloReply) (refusal string) {
 	if m.identity.Node == 0 && !members.RulesOf(r.Hello.Supports()).Names {
 		return fmt.Sprintf("node %d runs a release that cannot assign an ID to a name, which needs "+
@@ -167,7 +167,7 @@ func (m *Membership) retryJoin(address, cause string) {
 	if j.logged[address] != cause {
 		m.log(health.Warn, "not admitted to the cluster yet", "cause", cause)
 	}
-	if len(j.logged) > maxAddresses { // bound the map: any node may dial a waiting node
+	if len(j.logged) > maxAddresses { // bound the map: the addresses may come from any dialer
 		clear(j.logged)
 	}
 	j.logged[address] = cause
@@ -175,15 +175,15 @@ func (m *Membership) retryJoin(address, cause string) {
 	switch {
 	case j.next > 0:
 		m.sendJoin(0)
-	// After a failed round, a waiting node normally waits until a member dials it again. But if
-	// another directory holds its ID or name, no member dials it, so it keeps retrying to notice when
-	// that changes.
+	// Every address has failed. Retry after a backoff, unless this node waits to be added: it then
+	// asks again when a member dials it. But no member dials it if another directory holds its ID or
+	// name (LockedOut), so in that case it retries too.
 	case !j.isWaiting || m.LockedOut():
 		m.sendJoin(joinBackoffMs)
 	}
 }
 
-// onJoined runs once the identity from the grant is durable.
+// onJoined runs once a joiner has durably stored its identity as a member.
 func (m *Membership) onJoined(hadID bool) {
 	if m.repair != nil {
 		m.repairs++
@@ -194,8 +194,8 @@ func (m *Membership) onJoined(hadID bool) {
 	}
 }
 
-// joinsAsNonVoter reports whether this node's hello asks to be admitted as a non-voter. A repair
-// keeps the role that the member had, whatever its flag says.
+// joinsAsNonVoter reports whether this node's hello asks to be admitted as a non-voter. A node that
+// rejoins after a repair does not ask: it keeps its former role, however it is configured.
 func (m *Membership) joinsAsNonVoter() bool {
 	return m.config.Hello.NonVoter && m.identity.Cluster == "" && m.repair == nil
 }

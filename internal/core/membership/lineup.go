@@ -24,21 +24,22 @@ import (
 // A founder of release 0.7 or older forms its cluster as soon as it has met all founders. That
 // counts as its confirmation.
 
-// agreement is the step that another founder has reached in agreeing on this node's lineup.
+// agreement is how far another founder has come in agreeing with this node's lineup, which is the
+// set of founder incarnations that this node has met.
 type agreement uint8
 
 const (
 	notShown agreement = iota
 	shown
 	confirmed
-	formedByAll // it has formed the cluster, and so has seen the confirmations of all founders
+	formedByAll // the founder has formed the cluster, which proves that all have confirmed
 )
 
 func hashLineup(founders []storage.PeerIdentity) string {
 	return storage.Identity{}.Form(founders).Cluster
 }
 
-// addLineup adds this node's lineup to its hello.
+// addLineup adds the hash of this node's lineup (the founders that it has met) to its hello.
 func (m *Membership) addLineup(h *wire.Hello) {
 	switch {
 	case m.bootstrap == nil || h.Features&wire.FeatureLineups == 0:
@@ -50,8 +51,9 @@ func (m *Membership) addLineup(h *wire.Hello) {
 	}
 }
 
-// agreeOnLineup confirms the lineup or forms the cluster, if the other founders have completed the
-// step before. formed is the identity that this node will have in the new cluster.
+// agreeOnLineup takes the next step in agreeing on the founders' incarnations (the lineup). It
+// confirms the lineup once all other founders show it, and forms the cluster once all have
+// confirmed it. formed is the identity that this node will have in the new cluster.
 func (m *Membership) agreeOnLineup(formed storage.Identity) {
 	if m.identity.HasLineup() && hashLineup(m.identity.Peers) != hashLineup(formed.Peers) {
 		return
@@ -72,8 +74,7 @@ func (m *Membership) agreeOnLineup(formed storage.Identity) {
 	}
 }
 
-// foundersBelow returns the other founders of the new cluster that have not reached the step
-// wanted.
+// foundersBelow returns the other founders of the new cluster whose agreement is less than wanted.
 func (m *Membership) foundersBelow(wanted agreement, formed storage.Identity) (nodes []uint64) {
 	for _, founder := range formed.Peers {
 		if founder.Node != formed.Node && m.agreementOf(founder, formed) < wanted {
@@ -100,9 +101,9 @@ func (m *Membership) agreementOf(founder storage.PeerIdentity, formed storage.Id
 	return shown
 }
 
-// confirmLineup begins to store a lineup. It leaves out the advertised addresses, because an
-// identity that has addresses but no cluster is read as a list of founders from Node.Bootstrap. If
-// this node has such a list, it keeps those addresses.
+// confirmLineup begins to store the founders' incarnations, after which this node accepts no
+// others. It stores addresses only if the founders came from Node.Bootstrap, because a restart
+// takes an identity with addresses and without a cluster for the list of such a call.
 func (m *Membership) confirmLineup(founders []storage.PeerIdentity) {
 	id := m.identity
 	id.Peers = slices.Clone(founders)
@@ -129,8 +130,8 @@ func (m *Membership) onFounderAnswered(answer wire.Hello) {
 	m.formCluster()
 }
 
-// checkDouble returns the verdict on a founder, for the case that this node has met another
-// incarnation with the same node ID.
+// checkDouble refuses a founder if this node has confirmed, or is connected to, another incarnation
+// with the same node ID.
 func (m *Membership) checkDouble(h wire.Hello) wire.HelloReply {
 	c := m.contact(h.Node)
 	isConfirmed := func(p storage.PeerIdentity) bool {
@@ -142,9 +143,9 @@ func (m *Membership) checkDouble(h wire.Hello) wire.HelloReply {
 		c.wiped = true
 		return refuse(wire.HelloNotMember, "%s", m.formatOtherDirectory(h.Node))
 	case c.connected && c.hello.Incarnation != h.Incarnation:
-		// Refuse the second incarnation: founders that kept switching between the two might confirm
-		// different lineups. Also hang up on the first, because its machine may be gone. If it is not, it
-		// connects again.
+		// Two incarnations claim this ID. Refuse the new one, because founders that kept switching
+		// between the two might confirm different lineups. Also hang up on the connected one, whose
+		// machine may be gone. If that machine is still running, it connects again.
 		m.hangUp(c)
 		return refuse(wire.HelloNotNow, "node %d is connected to another node with the ID %d. If two "+
 			"nodes were started with the same --id, stop one of them", m.identity.Node, h.Node)
@@ -159,7 +160,8 @@ func (m *Membership) formatOtherDirectory(node uint64) string {
 		m.identity.Node, node)
 }
 
-// lineupConflict describes a disagreement about the lineup that needs an operator, or returns "".
+// lineupConflict describes a disagreement about the founders' incarnations that an operator must
+// resolve. It returns "" if there is none.
 func (m *Membership) lineupConflict() string {
 	if m.bootstrap == nil {
 		return ""

@@ -19,12 +19,12 @@ type Guarded func(func(*Membership))
 type Tick struct {
 	Now     uint64 // monotonic ms
 	Raft    raft.Status
-	InForce *members.Configuration // the same pointer until it changes
-	Applied *members.Configuration // likewise
+	InForce *members.Configuration // the latest in the log; the same pointer until it changes
+	Applied *members.Configuration // the last applied one; the same pointer until it changes
 	Version uint64                 // the applied cluster version
 
-	LagMs     uint64 // see health.View
-	Restoring bool   // see health.View
+	LagMs     uint64 // how long the applier has lagged; see host.Host.LagMs
+	Restoring bool   // the applier is loading a received snapshot
 	Behind    bool   // the node is behind in applying the log
 	Draining  bool
 }
@@ -109,8 +109,8 @@ func (m *Membership) follow(t *Tick) Standing {
 // onReconfigured hangs up on the peers that are no longer members, dials the new ones, and notices
 // a change of this node's own role.
 func (m *Membership) onReconfigured() {
-	// Keep the routes until the log has this node's own admission. An earlier configuration may lack
-	// members whose addresses came with the grant.
+	// Forget no peer's address until the log has this node's own admission. The answer to its join
+	// request gave it the addresses of members that an earlier configuration may not list yet.
 	_, hasAdmission := m.inForce.Roster.Find(m.identity.Node, m.identity.Incarnation)
 	for _, c := range m.contacts {
 		isOut := m.applied.Dismissed(c.node, c.hello.Incarnation) ||
@@ -132,7 +132,7 @@ func (m *Membership) onReconfigured() {
 	}
 }
 
-// onRemoved stores that this node is no longer a member.
+// onRemoved begins to record on disk that this node is no longer a member.
 func (m *Membership) onRemoved(why string) {
 	id := m.identity
 	if id.Cluster != "" && id.Removed == "" && m.saving == nil && m.startup == nil {
@@ -152,7 +152,7 @@ func (m *Membership) leave(now uint64) {
 	}
 }
 
-// logIgnoredNonVoter logs once that a member is not a non-voter, although it was started as one.
+// logIgnoredNonVoter logs once that this node is a voter, although it is configured as a non-voter.
 func (m *Membership) logIgnoredNonVoter() {
 	e, listed := m.applied.Roster.Find(m.identity.Node, m.identity.Incarnation)
 	if !m.config.Hello.NonVoter || m.loggedVoter || !listed || e.NonVoter {

@@ -18,7 +18,7 @@ type Membership struct {
 	config  Config
 	effects Effects
 
-	identity storage.Identity  // durable, except the incarnation of a node without a cluster
+	identity storage.Identity  // as on disk, but without a cluster the incarnation may differ
 	stored   string            // the incarnation on the disk; see incarnation.go
 	saving   *storage.Identity // the identity of Effects.Save, until Saved
 	contacts []*contact        // ascending by node ID
@@ -32,33 +32,33 @@ type Membership struct {
 	joining   *joining
 	startup   *startup
 
-	founding *founding // the list of Node.Bootstrap, until the node has a cluster
+	founding *founding // the founders given to Node.Bootstrap, until the node has a cluster
 
-	// The log as of the last tick.
+	// These fields hold the state of Raft and of the state machine as of the last tick.
 	inForce *members.Configuration // the latest in the log; nil until the log is open
-	applied *members.Configuration // the one in the applied state
+	applied *members.Configuration // the last configuration that was applied
 	rules   members.Rules
 	term    raft.Term
 
 	begun       bool            // Begin has been called
 	foundedNew  bool            // this process has formed the cluster, without restored data
 	repair      *storage.Repair // set until a repaired node votes again
-	repairs     uint64          // see Repairs
-	leaveAt     uint64          // ms; a removed node takes part until then
+	repairs     uint64          // how often this process has rejoined after damage
+	leaveAt     uint64          // the time in ms at which a removed node stops Raft
 	left        bool
 	outages     health.OutageLog
-	loggedVoter bool // see logIgnoredNonVoter
+	loggedVoter bool // logIgnoredNonVoter has written its line
 }
 
 // Config holds the settings that a node is started with.
 type Config struct {
-	Hello       wire.Hello        // has its addresses, name, features and release
+	Hello       wire.Hello        // the node's addresses, name, features and release
 	Cluster     map[uint64]string // the peer addresses of --cluster, by node ID
 	Join        []string          // the addresses to which an empty node sends its join request
 	Hints       []string          // all addresses of --cluster; any member may be at any of them
-	Discovered  []string          // further hints, from a call of Node.Bootstrap at a member
+	Discovered  []string          // more addresses to search, from Node.Bootstrap at a member
 	ElectionMs  uint64
-	Random      uint32 // drawn at each start; see members.Derive
+	Random      uint32 // a random number, new at each start, for members.Derive
 	HasPosition bool   // at the start, the service's database had some cluster's data
 
 	AddressSource AddressSource // where Hello.Peer comes from
@@ -99,7 +99,7 @@ func New(opened storage.Startup, c Config) *Membership {
 	switch {
 	case opened.Unchecked:
 		m.startup = &startup{}
-		return m // Started calls New again
+		return m // after the check of the directory, Started calls New again
 	case id.Removed != "":
 		m.log(health.Warn, id.Removed)
 	case id.Cluster != "":
@@ -122,7 +122,8 @@ func New(opened storage.Startup, c Config) *Membership {
 	return m
 }
 
-// listed returns the IDs of --cluster in ascending order, or else this node's.
+// listed returns the IDs of --cluster in ascending order. Without --cluster it returns only this
+// node's ID.
 func (m *Membership) listed() []uint64 {
 	if len(m.config.Cluster) == 0 {
 		return []uint64{m.identity.Node}
@@ -145,7 +146,7 @@ func (m *Membership) warnIfListDiffers() {
 }
 
 // Begin allows the node to open its log and run Raft, either now or once it has a cluster. Before
-// Begin, the node only exchanges handshakes with its peers.
+// Begin, the node already exchanges handshakes with its peers, but forms no cluster.
 func (m *Membership) Begin() {
 	m.begun = true
 	if m.startup != nil {
@@ -201,7 +202,7 @@ func (m *Membership) Hello() wire.Hello {
 	origin := id.Origin
 	if m.Quarantined() {
 		h.Features |= wire.FeatureRepair
-	} else if m.repair != nil { // name the former cluster, so that no other admits this node
+	} else if m.repair != nil { // name the former cluster, so that no other cluster admits this node
 		h.Cluster = m.repair.Cluster
 		origin = m.repair.Origin
 	}
@@ -226,13 +227,13 @@ func (m *Membership) Saved() {
 	m.saving = nil
 	switch id := &m.identity; {
 	case id.HasLineup():
-		m.hangUpAll() // reconnect, so that the new handshakes carry the confirmation
+		m.hangUpAll() // reconnect, to show the peers that this node has confirmed the founders
 		m.formCluster()
 	case id.Founders() != nil:
 		m.beginFounding()
 		m.updateDials()
 		m.formCluster()
-	case id.Cluster == "": // a founder's pledge
+	case id.Cluster == "": // a founder has stored only its own incarnation
 		m.formCluster()
 	case id.Removed != "":
 		m.log(health.Warn, id.Removed)

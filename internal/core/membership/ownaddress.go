@@ -13,9 +13,9 @@ type AddressSource uint8
 
 // The sources of an advertised address.
 const (
-	AddressStated   AddressSource = iota // given by a flag or a host name, or the listen address
-	AddressRecorded                      // the entry of --cluster that the node has used before
-	AddressGuessed                       // chosen by position in --cluster, or for lack of an entry
+	AddressStated   AddressSource = iota // taken as certain, as when a flag gives it
+	AddressRecorded                      // the address that the data directory has on record
+	AddressGuessed                       // a guess, such as by the node's position in --cluster
 )
 
 // checkOwnAddress sends an inquiry to the address that this node advertises, to find out whether
@@ -32,9 +32,9 @@ func (m *Membership) isOwnHello(h wire.Hello) bool {
 	return h.Node == m.identity.Node && h.Life == own.Life && h.StartedMs == own.StartedMs
 }
 
-// correctOwnAddress continues the check of this node's advertised address, after the inquiry of the
-// address asked has ended. If the search has found this node at another entry of --cluster, the
-// node advertises that entry from then on.
+// correctOwnAddress continues the check of this node's advertised address. asked is the address
+// whose inquiry has just ended. If the search has found this node at another entry of --cluster,
+// the node advertises that entry from then on.
 func (m *Membership) correctOwnAddress(asked string) {
 	if m.config.AddressSource == AddressStated || m.left {
 		return
@@ -60,12 +60,12 @@ func (m *Membership) advertise(peer string) {
 	}
 	h.Peer = peer
 	h.Features |= wire.FeatureCorrected
-	m.hangUpAll() // the next handshakes carry the address
+	m.hangUpAll() // reconnect, so that the peers learn the new address
 }
 
-// keepCorrection returns a peer's hello h, with the addresses of its previous hello last if those
-// are newer. That is the case if the peer's process sent h before it corrected its address, and
-// last afterwards.
+// keepCorrection keeps a delayed hello from undoing a peer's correction of its own address. It
+// returns the hello h that has just arrived. But if the same process had announced a correction in
+// the hello last, and h lacks it, the result has the addresses of last.
 func keepCorrection(h, last wire.Hello) wire.Hello {
 	isSameProcess := h.Boot == last.Boot && h.Life == last.Life && h.Incarnation == last.Incarnation
 	if isSameProcess && last.Features&^h.Features&wire.FeatureCorrected != 0 {

@@ -31,12 +31,12 @@ const (
 // quarantine is the state of a damaged node that asks to be replaced.
 type quarantine struct {
 	damage    *storage.DamageError
-	attempt   int               // see storage.Repair
-	backoffMs uint64            // before the first request; 0 once that is answered
+	attempt   int               // counts the repairs since the node last voted, from 1
+	backoffMs uint64            // the delay before the first request; 0 once that has ended
 	obstacles map[string]string // by address: why the last request there failed
-	leader    bool              // a leader has refused a request of this round
+	leader    bool              // a leader has refused a request in this round of the addresses
 	rounds    int               // the number of completed rounds through all addresses
-	waitsFor  string            // the obstacles of the last round
+	waitsFor  string            // why the requests of the last round failed, for the status
 	gone      string            // why the incarnation can never be replaced; "" if it can
 }
 
@@ -118,7 +118,7 @@ func formatObstacle(address string, r *wire.HelloReply, cluster string) string {
 		return "the node at " + address + " is not a member of this cluster"
 	case r.Code == wire.HelloQuarantined:
 		return fmt.Sprintf("node %d is damaged too", r.Hello.Node)
-	case r.Code == wire.HelloOK || r.Code == wire.HelloUsed: // the peer mistook it for a join
+	case r.Code == wire.HelloOK || r.Code == wire.HelloUsed: // it took the request for a join
 		return fmt.Sprintf("node %d runs a release without self-repair", r.Hello.Node)
 	}
 	return r.Detail
@@ -141,7 +141,7 @@ func (q *quarantine) endRound(addresses []string) {
 	q.rounds++
 }
 
-// reason returns the reason in the status of a quarantined node.
+// reason returns the status message of a quarantined node: its damage, and what it waits for.
 func (q *quarantine) reason() string {
 	d := q.damage
 	text := fmt.Sprintf("the data directory is damaged: file %s, offset %d: %s. ", d.File, d.Offset,
@@ -205,7 +205,7 @@ func (m *Membership) finishRepair() {
 }
 
 // repairReply turns the leader's answer to a repair request into the reply for the damaged node.
-// HelloWiped marks the refusals that come from a leader.
+// Some refusals get the code HelloWiped, which here only shows the node that a leader has answered.
 func (m *Membership) repairReply(h wire.Hello, r api.AdminReply) wire.HelloReply {
 	reply, self := wire.HelloReply{Code: wire.HelloNotNow, Detail: r.Detail}, m.identity.Node
 	switch r.Code {

@@ -52,7 +52,7 @@ func (m *Membership) founderIdentity() (id storage.Identity, conflict string) {
 func (m *Membership) checkOrigin(h wire.Hello) wire.HelloReply {
 	self := m.identity.Node
 	if h.To != self || h.Node == self {
-		return wire.HelloReply{} // checkIDs has a better message
+		return wire.HelloReply{} // the IDs are wrong, which checkIDs reports more clearly
 	}
 	verdict := members.CheckOrigin(m.Hello(), h)
 	_, isListed := m.config.Cluster[h.Node]
@@ -63,7 +63,8 @@ func (m *Membership) checkOrigin(h wire.Hello) wire.HelloReply {
 			m.contact(h.Node).keepRefusal(verdict)
 		}
 	case isRestoredFounder && m.joining != nil && m.saving == nil && m.config.Cluster[self] != "":
-		// The cluster that this node was to join is lost.
+		// A listed peer is founding a cluster from restored data, so the cluster that this node wanted to
+		// join is lost.
 		m.log(health.Info, "forming a new cluster with a restored node, instead of joining",
 			"peer", h.Node)
 		m.beginBootstrap()
@@ -72,8 +73,8 @@ func (m *Membership) checkOrigin(h wire.Hello) wire.HelloReply {
 	return verdict
 }
 
-// keepRefusal records this node's own refusal of the peer for the status, unless the peer has
-// already refused this node with the same message.
+// keepRefusal records, for the status, why this node refuses the peer. If the peer has already
+// refused this node with the same message, it keeps that record instead.
 func (c *contact) keepRefusal(verdict wire.HelloReply) {
 	if !strings.HasSuffix(c.refusal, verdict.Detail) {
 		c.refusal = verdict.Detail
@@ -81,8 +82,9 @@ func (c *contact) keepRefusal(verdict wire.HelloReply) {
 	}
 }
 
-// explainRefusal replaces a peer's refusal if its advice is wrong for restored data, and otherwise
-// returns r. For example, a node of release 0.2 mistakes a restored directory for an emptied one.
+// explainRefusal returns a peer's refusal r, or a more accurate one if restored data is the real
+// cause. For example, a peer of release 0.2 mistakes a restored directory for an emptied one, and
+// so gives the wrong advice.
 func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if r.Hello.Node == 0 || r.Code == wire.HelloWrongNode {
 		return r
@@ -90,8 +92,9 @@ func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if verdict := members.CheckOrigin(m.Hello(), r.Hello); verdict.Code != wire.HelloOK {
 		return verdict
 	}
-	// Restored data cannot join a cluster. The exception is a founder that has pledged its incarnation
-	// and only missed the first election, because the cluster has its data already.
+	// A node with restored data cannot join an existing cluster. The exception is a founder that had
+	// stored its incarnation, and only missed the first election: the cluster was formed with the same
+	// restored data.
 	if m.identity.Restored() && r.Code == wire.HelloVacant && !m.hasPledged() {
 		return refuse(wire.HelloOtherCluster, "cluster %s has formed without this directory, and "+
 			"restored data cannot join it: stop node %d, move its directory away, and start it with an "+

@@ -24,7 +24,8 @@ func (m *Membership) Reached(id raft.NodeID, address string) {
 	m.search.Reached(m.contact(uint64(id)).node, address)
 }
 
-// Routes returns wire.Hello.Routes for the answer to an inquiry.
+// Routes returns the addresses at which this node reaches its peers, encoded for wire.Hello.Routes.
+// The node sends them in its answer to an inquiry.
 func (m *Membership) Routes() string {
 	if !m.isMember() || m.config.Hello.Knows < api.RoutesSince {
 		return ""
@@ -37,13 +38,13 @@ func (m *Membership) Routes() string {
 func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 	c := m.contact(uint64(id))
 	node := c.node
-	// No search is needed if the peer itself has answered. Its cluster and node ID do not prove that:
-	// a repaired directory sends both while it asks to join, and another machine may have taken the ID
-	// since. So require the incarnation that holds the ID in the roster.
+	// No search is needed if the peer itself has answered, which only its incarnation proves. The
+	// cluster ID and node ID are not enough: a directory under repair sends both while it asks to
+	// join, although another machine may have taken that node ID meanwhile.
 	held, _ := m.configuration().Roster.Holder(node)
 	isInPlace := m.belongs(answer) && answer.Incarnation == held.Incarnation
 	if c.connected && c.hello.Incarnation != answer.Incarnation {
-		isInPlace = false // the holder was replaced after the end of this node's log
+		isInPlace = false // a newer incarnation, not yet in this node's log, holds the ID
 	}
 	result := m.search.Missed(search.Miss{
 		Node: node, Address: address, Given: m.givenAddresses(),
@@ -82,8 +83,9 @@ func (m *Membership) inquire(address string) {
 	m.effects.Inquire = append(m.effects.Inquire, m.search.Inquire(m.searchFacts(), address)...)
 }
 
-// searchFacts returns the facts for the search, with one peer for each contact. The search sees no
-// other peer, so a method that reports an event about a peer first creates that peer's contact.
+// searchFacts returns this node's ID and its peers, for a call of package search. It lists only the
+// peers that have a contact, so a method must create a peer's contact before it reports an event
+// about that peer.
 func (m *Membership) searchFacts() search.Facts {
 	f := search.Facts{Self: m.identity.Node}
 	for _, c := range m.contacts {
@@ -97,8 +99,9 @@ func (m *Membership) isMember() bool {
 	return m.identity.Cluster != "" && m.startup == nil && !m.left
 }
 
-// belongs reports whether a hello comes from another member of this cluster. An incarnation that is
-// not in the roster counts as a member, which was admitted after the end of this node's log.
+// belongs reports whether a hello comes from another member of this cluster. An incarnation that
+// the roster does not list counts as a member, because its admission may not have reached this
+// node's log yet.
 func (m *Membership) belongs(h wire.Hello) bool {
 	return h.Cluster == m.identity.Cluster && h.Node != 0 && h.Node != m.identity.Node &&
 		!m.configuration().Superseded(h.Node, h.Incarnation) &&
@@ -117,9 +120,9 @@ func (m *Membership) logNewRoute(node uint64, address string, former search.Rout
 	}
 }
 
-// noteOtherCluster records a cause for the status if a disconnected member's --cluster address
-// answers with that member's ID, but with another cluster's ID. This node may then have been
-// started with the wrong directory.
+// noteOtherCluster records for the status that a disconnected peer has answered at its --cluster
+// address, but belongs to another cluster. This node may then have been started with the wrong
+// directory.
 func (m *Membership) noteOtherCluster(address string, answer wire.Hello) {
 	own := m.identity.Cluster
 	if !m.isMember() || answer.Cluster == own || m.config.Cluster[answer.Node] != address ||

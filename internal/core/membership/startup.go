@@ -11,9 +11,9 @@ import (
 // With self-repair, a member checks its directory before it changes a file or accepts a peer:
 //
 //	check ─► clean ──────────────────────────────────────────────────► count the boot, open the log
-//	      ├► torn tail ─► did the leader count that write? ─► no ────►
+//	      ├► torn tail ─► did the leader count that write? ─► no ────► count the boot, open the log
 //	      │                                                 └► yes ──► quarantine (repair.go)
-//	      └► damage ────► is it the only member? ───────────► no ────►
+//	      └► damage ────► is it the only member? ───────────► no ────► quarantine (repair.go)
 //	                                                        └► yes ──► stop
 //
 // Damage to the log's last write looks like a write that a crash has interrupted, so only the
@@ -35,8 +35,8 @@ type Step struct {
 }
 
 const (
-	// probeTimeoutMs bounds how long a node with a torn tail waits for one peer. That peer may have
-	// no leader until this node votes.
+	// probeTimeoutMs bounds how long a node with a torn tail waits for one peer to report whether that
+	// write was acknowledged. The answer needs a leader, and there may be none until this node votes.
 	probeTimeoutMs = 1500
 
 	// listenMs is how long a damaged node that knows no peer waits to be dialed. Its log may have lost
@@ -103,9 +103,9 @@ func (m *Membership) isAlone() bool {
 		held.Incarnation == id.Incarnation
 }
 
-// probe asks the next peer for the leader's match index for this node, which shows whether the torn
-// write was acknowledged. It uses a join request, which changes nothing for an existing member. If
-// no peer is left to ask, the node opens its log.
+// probe finds out whether this node had acknowledged the torn write at the end of its log. It sends
+// the next peer a join request, which changes nothing for an existing member, and whose answer has
+// the leader's match index for this node. If no peer is left to ask, the node opens its log.
 func (m *Membership) probe() {
 	s := m.startup
 	if s.next == len(s.addresses) {
@@ -128,7 +128,7 @@ func (m *Membership) onTornTailAnswered(r *wire.HelloReply) {
 		m.enterQuarantine(f.Damage)
 	case r == nil || r.Hello.Cluster != m.identity.Cluster:
 		m.probe()
-	case r.Code == wire.HelloUsed: // removed, perhaps by a repair that a crash has interrupted
+	case r.Code == wire.HelloUsed: // this node was removed, perhaps by an interrupted repair
 		m.enterQuarantine(f.Torn)
 	case r.Code != wire.HelloOK || json.Unmarshal([]byte(r.Grant), &g) != nil:
 		m.probe()
@@ -152,8 +152,8 @@ func (m *Membership) Started(s storage.Startup) {
 	m.Begin()
 }
 
-// AwaitsDisk reports whether the node refuses peers only until it has checked its directory, or has
-// stored its pledge.
+// AwaitsDisk reports whether the node is refusing peers only because it waits for its disk: it is
+// checking its directory, or storing its identity as a founder.
 func (m *Membership) AwaitsDisk() bool {
 	isChecking := m.startup != nil && m.startup.quarantine == nil
 	return isChecking || m.saving != nil && m.saving.Cluster == ""

@@ -7,8 +7,9 @@ import (
 )
 
 // allowedVersion returns the version to which this node lets a leader raise the cluster. Under
-// --hold-upgrades that is normally api.MinHeldVersion. No leader lowers the version, so this value
-// also holds a cluster at any later version, and the node need not read its log first.
+// --hold-upgrades that is normally api.MinHeldVersion. A cluster that is already past that version
+// simply stays where it is, because no leader lowers the version. So the node need not read the
+// current version from its log.
 func (m *Membership) allowedVersion() uint64 {
 	switch h := &m.config.Hello; {
 	case h.Features&wire.FeatureHold == 0:
@@ -24,8 +25,8 @@ func (m *Membership) agreedVersion() uint64 {
 	if m.rules.Version >= api.ClusterVersion {
 		return m.rules.Version
 	}
-	// Include this node even if it has just removed itself, because as the leader it must still read
-	// the entries that it appends.
+	// Count this node's own limit even if the node has just removed itself. It may still be the
+	// leader, and must be able to read the entries that it appends.
 	agreed := min(api.ClusterVersion, m.allowedVersion())
 	for _, id := range m.inForce.All() {
 		held, _ := m.inForce.Roster.Holder(uint64(id))

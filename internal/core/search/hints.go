@@ -5,8 +5,9 @@ import "maps"
 const (
 	// backoffMs is the delay between two inquiries of one address.
 	backoffMs = 250
-	// maxHints is the number of hints above which Inquire drops the idle hints at which no member has
-	// answered. A limit is needed because a peer may keep dialing from new addresses.
+	// maxHints limits the number of addresses that the search keeps, because a peer may keep dialing
+	// from new ones. Above it, Inquire drops each address that has no open inquiry, unless a member
+	// has answered there.
 	maxHints = 512
 )
 
@@ -20,7 +21,7 @@ type Inquiry struct {
 type hint struct {
 	isOpen   bool   // an inquiry has not ended yet
 	wasAsked bool   // an inquiry has ended, with or without an answer
-	member   uint64 // the Answer.Member of the last inquiry
+	member   uint64 // the member that answered the last inquiry; 0: none
 }
 
 // Inquire returns an inquiry for each address, except for empty addresses and those whose last
@@ -41,10 +42,10 @@ func (s *Search) Inquire(f Facts, addresses ...string) (inquiries []Inquiry) {
 	return inquiries
 }
 
-// delayMs returns the delay before the next inquiry of a hint. The addresses of members that have
-// been found are asked less often: together they get about one inquiry per backoffMs. So a search
-// costs as little in a large cluster as in a small one. With four peers, each such member is asked
-// once a second.
+// delayMs returns the delay before the next inquiry of an address. An address at which a connected
+// member answers is asked less often: all such addresses together get about one inquiry per
+// backoffMs. So they cost as little in a large cluster as in a small one. With four peers, each of
+// them is asked once a second.
 func (s *Search) delayMs(h hint, f Facts) uint64 {
 	switch {
 	case !h.wasAsked:

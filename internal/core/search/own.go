@@ -2,11 +2,11 @@ package search
 
 import "slices"
 
-// A member that listens on all interfaces cannot tell from its flags which entry of --cluster leads
-// to it. It first assumes the entry that it had before, or else the entry at its position in the
-// list. If the members have moved and are now listed in another order, that entry is wrong. So a
-// member searches for itself as it does for its peers, and advertises the entry at which it
-// answers. The leader then records that entry.
+// A member that listens on all interfaces cannot tell from its flags which address of --cluster is
+// its own. It first assumes its previous address, or else the address at its position in the list.
+// That assumption is wrong if the members have moved, and are now listed in another order. So the
+// member sends inquiries to the listed addresses, and advertises the address at which its own
+// process answers. The leader then records that address.
 
 // Own is the address that a node advertises without being sure of it.
 type Own struct {
@@ -15,15 +15,17 @@ type Own struct {
 	Entries   []string // the addresses of --cluster
 }
 
-// CheckOwn is called after Answered, with the address that was asked. It returns the entry that the
-// node should advertise in place of its present address, or "" and the inquiries to send first.
+// CheckOwn checks the address that this node advertises. Call it after Answered, with the address
+// that was asked. It returns the entry of --cluster that the node should advertise instead. If
+// there is none yet, it returns "" and any inquiries that the check still needs.
 func (s *Search) CheckOwn(own Own, asked string, f Facts) (corrected string, _ []Inquiry) {
 	atOwn := s.hints[own.Address]
 	if !atOwn.wasAsked || atOwn.member == f.Self {
 		return "", nil
 	}
-	// Doubt the address if another member answers there, or if it was guessed. No answer at a recorded
-	// address proves nothing, because the DNS may be stale.
+	// The advertised address has not led to this node. It may be wrong if another member has answered
+	// there, or if it was only a guess. Mere silence at the address on record proves nothing, because
+	// the DNS may be stale.
 	isInDoubt := atOwn.member != 0 || own.IsGuessed
 	leadsHere := func(entry string) bool { return s.hints[entry].member == f.Self }
 	found := slices.IndexFunc(own.Entries, leadsHere)

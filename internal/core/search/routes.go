@@ -26,13 +26,13 @@ func (s *Search) EncodeRoutes(f Facts) string {
 	return string(encoded)
 }
 
-// takeRoutes stores the addresses that a peer reports for the members which this node does not
-// reach. Such an address gets an inquiry only after the next failed dial, because it may be a
-// tunnel that is meant only for that peer.
+// takeRoutes stores the addresses at which a peer reaches the members that this node cannot reach.
+// It does not try them until the next dial to such a member has failed, because an address may be a
+// tunnel that is meant only for the reporting peer.
 func (s *Search) takeRoutes(encoded string, f Facts) {
 	var routes map[uint64]string
 	if json.Unmarshal([]byte(encoded), &routes) != nil {
-		return // up to release 0.7, the field is empty
+		return // a peer of release 0.7 or older sends an empty string
 	}
 	for _, peer := range f.Peers {
 		address := routes[peer.Node]

@@ -11,9 +11,9 @@ type Search struct {
 // location holds the known addresses of a peer, apart from the one that it advertises.
 type location struct {
 	route    Route
-	source   string // the host from which it last dialed this node, with the port that it advertises
-	dialed   string // where the last dial has connected to it; "" after a miss
-	reported string // where another member reaches it, while this node does not
+	source   string // the host from which the peer last dialed, with its advertised port
+	dialed   string // where this node's last dial reached the peer; "" if that dial failed
+	reported string // where another member reaches the peer, while this node does not
 }
 
 // Route is the search's advice on where to dial a peer.
@@ -60,11 +60,12 @@ func (s *Search) location(node uint64) *location {
 // Route returns the route to a peer.
 func (s *Search) Route(node uint64) Route { return s.location(node).route }
 
-// SetRoute sets the route to a peer, from a source that needs no inquiry, such as the grant of a
-// join.
+// SetRoute sets the address at which to dial a peer, without an inquiry. It is for an address from
+// a reliable source, such as the answer to a join request.
 func (s *Search) SetRoute(node uint64, address string) { s.location(node).route.Address = address }
 
-// Prefer holds back the dials to a peer until an inquiry has shown whether it is at an address.
+// Prefer returns an inquiry of address, and holds back the dials to a peer until it has ended. If
+// the peer answers there, that address becomes its route.
 func (s *Search) Prefer(node uint64, address string, f Facts) []Inquiry {
 	s.location(node).route.Awaited = address
 	return s.Inquire(f, address)
@@ -96,9 +97,9 @@ type Miss struct {
 	Node    uint64
 	Address string
 
-	NeedsNoSearch bool     // the peer itself has refused, or this node is not a member
+	NeedsNoSearch bool     // the right peer has answered, or this node is not a member
 	MetStranger   bool     // another node has answered
-	Given         []string // the hints from this node's flags and configuration
+	Given         []string // the addresses to try, from this node's flags and configuration
 }
 
 // Missed records a failed dial, and begins or continues the search for that peer.
@@ -117,7 +118,8 @@ func (s *Search) Missed(m Miss, f Facts) Result {
 	for _, peer := range f.Peers {
 		hints = append(hints, s.reachedAt(peer.Node, f))
 	}
-	// These two addresses need no inquiry, because the transport dials them anyway.
+	// Skip the address of the failed dial and the current route, because the transport dials both
+	// anyway.
 	isDialed := func(hint string) bool { return hint == m.Address || hint == route.Address }
 	hints = slices.DeleteFunc(hints, isDialed)
 	return Result{Redial: route.Address != "" || route.WasMissed, Inquiries: s.Inquire(f, hints...)}
