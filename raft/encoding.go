@@ -131,7 +131,8 @@ func appendFlags(dst []byte, flags ...bool) []byte {
 	return append(dst, bits)
 }
 
-// appendEntries leaves out the indexes, which follow from prevLogIndex, so there can be no gap.
+// appendEntries appends the encoding of entries to dst. It leaves out their indexes, which the
+// decoder counts up from prevLogIndex, so the entries must have no gap.
 func appendEntries(dst []byte, prevLogIndex Index, entries []Entry) []byte {
 	dst = appendLength(dst, len(entries))
 	for i := range entries {

@@ -4,10 +4,10 @@ package raft
 // input. A host may sleep through them. When it wakes up, it must call Tick for those that have
 // passed, before any other input.
 //
-// If the host's process is paused during that sleep, the ticks that it passes afterwards include
-// time in which it could not receive messages. To limit that effect, the idle ticks end once the
-// leader (or, at a leader, any follower) has been silent for two heartbeat intervals or a third of
-// the election timeout, whichever is shorter.
+// If the host's process is paused during that sleep, it later calls Tick for a time in which it
+// could not receive messages, so its peers seem silent for longer than they were. To limit that
+// effect, the idle ticks end once the leader (or, at a leader, any follower) has been silent for
+// two heartbeat intervals or a third of the election timeout, whichever is shorter.
 func (r *Raft) IdleTicks() int {
 	if len(r.disk.writes) > 0 {
 		return 0

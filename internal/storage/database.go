@@ -11,8 +11,8 @@ import (
 // information too.
 const DatabaseFaultName = "database-fault"
 
-// RestoreMarkName is the file that holds the position of a Restore which the program's loop has not
-// finished. Package diskstate describes it.
+// RestoreMarkName is the file that exists while the application has not finished restoring its
+// database from a snapshot. It holds the position of that Restore. Package diskstate describes it.
 const RestoreMarkName = "database-restore"
 
 // DatabaseFault is the content of the file DatabaseFaultName. The zero value stands for no file.
@@ -23,8 +23,8 @@ type DatabaseFault struct {
 
 // The kinds of a DatabaseFault.
 const (
-	DatabaseOutdated = "outdated" // old, lost or foreign: it lacks the state of the node's snapshot
-	DatabaseDiverged = "diverged" // its replies differed from the majority's, or it lacks a Restore
+	DatabaseOutdated = "outdated" // the database lacks the state of the node's snapshot
+	DatabaseDiverged = "diverged" // the database differs from the majority's, or skipped a restore
 )
 
 // ReadDatabaseFault returns the fault that is recorded in a directory, if any is readable.

@@ -67,7 +67,7 @@ func replaceFile(dir disk.Dir, name string, content []byte) error {
 	return err
 }
 
-// removeFiles removes those of the files that exist.
+// removeFiles removes the named files, and ignores any that do not exist.
 func removeFiles(dir disk.Dir, names ...string) error {
 	for _, name := range names {
 		if err := dir.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

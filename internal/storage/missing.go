@@ -18,8 +18,8 @@ const JournalPrefix = "replies-"
 var ErrOtherData = errors.New("it now holds data that this node has not written")
 
 // Missing returns the names of the files that a restart needs, and that another process has deleted
-// or replaced. It reads only the identity and the mark, and leaves damage to Scrub. dir is the
-// store's directory.
+// or replaced. It reads only the identity and the log's mark file, so it finds no damage: Scrub
+// does that. dir is the store's directory.
 func (s *Store) Missing(dir *disk.Owned, id Identity) []string {
 	base, _ := s.newest()
 	names := dir.Missing(func(name string) bool {
@@ -34,8 +34,9 @@ func (s *Store) Missing(dir *disk.Owned, id Identity) []string {
 	return slices.Compact(names)
 }
 
-// supersedes reports whether the identity stored was written by the process whose identity is id,
-// or by an earlier process of the same incarnation.
+// supersedes reports whether stored, an identity from the disk, is this node's own. That is so if
+// the running process, whose identity is id, wrote it, or an earlier process of the same
+// incarnation did.
 func (id Identity) supersedes(stored Identity) bool {
 	return stored.Incarnation == id.Incarnation && stored.Cluster == id.Cluster &&
 		stored.Boot <= id.Boot && stored.Unfinished == ""
@@ -52,9 +53,9 @@ func CheckOwner(dir disk.Dir, id Identity) error {
 }
 
 // CheckReplacement returns nil if a running node may write its files into dir, which has taken the
-// path of its original directory. dir must be a copy of the original, or else have no data. In the
-// second case the original must be gone: if it came back, as a mount does at the next boot, it
-// would lack the later writes.
+// path of its original directory. dir must be a copy of the original, or else have no data. A
+// directory without data is accepted only if the original is gone. Otherwise the original could
+// return to the path without the later writes, as an unmounted disk does at the next boot.
 func CheckReplacement(dir, original disk.Dir, id Identity) error {
 	if err := CheckOwner(dir, id); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -74,9 +75,9 @@ func HoldsData(name string) bool {
 	return wal.IsSegment(name) || snapshot.IsFile(name) || isJournalSegment(name)
 }
 
-// isJournalSegment reports whether name is a segment of the journal. It checks the whole name,
-// because an application's own file may have the same prefix, and the node could never rewrite that
-// file.
+// isJournalSegment reports whether name is a segment of the journal of replies. It checks the whole
+// name, because an application's own file may have the same prefix. If such a file were deleted,
+// the node would report it as missing, and could never rewrite it.
 func isJournalSegment(name string) bool {
 	number, hasPrefix := strings.CutPrefix(name, JournalPrefix)
 	return hasPrefix && len(number) == 16 && strings.Trim(number, "0123456789abcdef") == ""

@@ -35,7 +35,8 @@ func (o Origin) Base() raft.Position {
 	return raft.Position{Index: o.Index + 1, Term: max(1, o.Term)}
 }
 
-// Lineage returns 64 bits of the ID of a restored cluster, and 0 for any other.
+// Lineage returns the first 64 bits of the cluster's ID if the cluster began with restored data,
+// and otherwise 0.
 func (id Identity) Lineage() uint64 {
 	if id.Origin.IsZero() || len(id.Cluster) < 16 {
 		return 0

@@ -30,7 +30,8 @@ type Finding struct {
 // Precheck reads a member's directory as OpenIdentity and Open do, but changes no file. It returns
 // an error for any problem that a repair cannot fix; see Diagnose.
 //
-// With --self-repair, a starting node therefore reads its log and snapshot one more time.
+// With --self-repair, a starting node calls Precheck before Open, and so reads its log and snapshot
+// twice.
 func Precheck(dir disk.Dir) (Finding, error) { return PrecheckAnd(dir, nil) }
 
 // PrecheckAnd is like Precheck. If the directory is clean and check is not nil, it also calls check

@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/wal"
 )
 
-// oldIdentity is a copy of the identity that Recover replaces, until it is in the archive.
+// oldIdentity is the file in which Recover keeps the replaced identity, until it moves that file
+// into the archive.
 const oldIdentity = "identity.old"
 
 // Archive is where Recover keeps the old files of a directory. It is an interface because a
@@ -54,8 +55,8 @@ func Recover(dir disk.Dir, s *Stopped, archive Archive) (Origin, error) {
 }
 
 // recoveredName is an empty file that marks a directory as made by a recovery, and not by a
-// restore. The archive cannot serve as that marker: a user may move it away, or leave it behind
-// when emptying the directory.
+// restore. The subdirectory with the archived files cannot serve as that marker: a user may move it
+// away, or leave it behind when emptying the directory.
 const recoveredName = "identity.recovered"
 
 // IsRecovered reports whether a directory was made by Recover. It returns false for a recovery by

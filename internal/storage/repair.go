@@ -27,14 +27,14 @@ const (
 // Each repair adds about 60 bytes to the roster, which raft.MaxDirectoryBytes limits.
 type Repair struct {
 	Cluster   string   `json:"cluster"`
-	Origin    Origin   `json:"origin,omitzero"` // that cluster's origin
+	Origin    Origin   `json:"origin,omitzero"` // the data that the cluster was restored from
 	Damaged   string   `json:"damaged"`         // the incarnation that was removed
 	Addresses []string `json:"addresses"`       // where to send join requests
 	Attempt   int      `json:"attempt"`         // counts the repairs since the node last voted, from 1
 	Keep      bool     `json:"keep"`            // the disk has room for the damaged files beside a new copy
 
-	// Node is the directory's node ID, which the node's flags may not give. Releases up to 0.5 left it
-	// 0.
+	// Node is the directory's node ID. It is stored because the node may be started without an ID in
+	// its flags. It is 0 in a record from release 0.5 or earlier.
 	Node uint64 `json:"node,omitempty"`
 }
 
@@ -55,7 +55,7 @@ func BeginRepair(dir disk.Dir, r Repair, want Identity) (Startup, error) {
 	return Startup{Identity: id, Repair: &r}, err
 }
 
-// EndRepair deletes the record of a repair, once the node is a voter again.
+// EndRepair deletes the record of a repair, once the node has its former role again.
 func EndRepair(dir disk.Dir) error {
 	if err := removeFiles(dir, RepairName); err != nil {
 		return fmt.Errorf("end the repair: %w", err)
@@ -102,8 +102,8 @@ func dataFiles(dir disk.Dir) ([]string, error) {
 	}), err
 }
 
-// reset moves the old files away, and opens the empty directory. It moves the identity last, so
-// that after a crash the old identity shows the next start that the move is incomplete.
+// reset moves the old files away, and opens the empty directory. It moves the identity last. So if
+// a start after a crash still finds the old identity, it repeats the move.
 func (r *Repair) reset(dir disk.Dir, want Identity) (Identity, error) {
 	names, err := dataFiles(dir)
 	if err == nil {

@@ -18,9 +18,10 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// A restored directory has an identity with an Origin and without a cluster, and a Source in two
-// files of the snapshot format. Once its node has formed a cluster, it replays them, begins its log
-// with the result (Store.Replay), and removes them.
+// A restored directory holds the data with which a new cluster begins. Its identity has an Origin
+// but no cluster, and the data is in two files of the snapshot format. Once its node has formed a
+// cluster, the node replays both files, begins its log with the result (Store.Replay), and removes
+// them.
 //
 // Both files have the same snapshot metadata. Their contents are:
 //
@@ -53,7 +54,7 @@ func (e *UnfinishedError) Error() string {
 // NotEmptyError means that a directory cannot be restored into, because it holds data.
 type NotEmptyError struct {
 	File   string // one of its files
-	Origin Origin // not zero: it is a restored directory that no node has used
+	Origin Origin // set if the directory holds restored data that no node has used
 }
 
 func (e *NotEmptyError) Error() string {
@@ -63,8 +64,9 @@ func (e *NotEmptyError) Error() string {
 	return "the directory is not empty: it contains " + e.File
 }
 
-// RestoredDataError means that a node cannot use the restored data in its directory. It does not
-// wrap its cause: damage in that data is not the damage of a member, which peers could repair.
+// RestoredDataError means that a node cannot use the restored data in its directory. It
+// deliberately has no Unwrap method, so that damage in this data is not mistaken for a member's
+// damage, which the peers could repair.
 type RestoredDataError struct {
 	Origin Origin
 	Cause  error
@@ -94,7 +96,7 @@ func WriteRestored(dir disk.Dir, src Source) (Origin, error) {
 		origin, err = saveSource(dir, src)
 	}
 	if err != nil {
-		// The identity goes last: until then it marks the other files as unfinished.
+		// Remove the identity last, because it marks the other files as unfinished.
 		written := []string{restoredState, restoredLog, ServiceName}
 		for _, name := range written {
 			written = append(written, name+".tmp")
@@ -244,7 +246,7 @@ func readRestoredEntry(r io.Reader, index raft.Index) (raft.Entry, error) {
 		return raft.Entry{}, err
 	}
 	size := int64(binary.LittleEndian.Uint32(head[9:]))
-	var data bytes.Buffer // grows as it reads, since a damaged size could be huge
+	var data bytes.Buffer // not preallocated, because a damaged size could be huge
 	if _, err := io.CopyN(&data, r, min(size, wal.MaxEntryBytes)); err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
@@ -276,10 +278,9 @@ func verifyRestored(dir disk.Dir) error {
 }
 
 // Replay turns the directory's restored data, if it has any, into the beginning of its log, and
-// removes that data. The argument log is the state that Open found, and the result is the state
-// that Open would find now. The function replay is called only if the log is still empty. It must
-// apply the data, and return a snapshot of the result. After a crash, the next start continues the
-// work.
+// removes that data. log is the Raft state that Open has returned, and the result replaces it. If
+// the log is still empty, Replay calls replay, which must apply the data and return a snapshot of
+// the result. After a crash, the next start continues the work.
 func (s *Store) Replay(
 	id Identity, log raft.Restored, replay func(Source) (raft.SnapshotMeta, io.WriterTo, error),
 ) (raft.Restored, error) {

@@ -39,7 +39,8 @@ func (s *Store) listSnapshots() []snapshot.Info {
 	return slices.Clone(s.snapshots)
 }
 
-// Seal makes later writes independent of the log's present files. See wal.Log.Seal.
+// Seal begins a new segment, so that the log's present files can be dropped after the next
+// snapshot. See wal.Log.Seal.
 func (s *Store) Seal() (raft.Index, error) { return s.log.Seal() }
 
 // DropOld removes all segments and snapshots that the newest snapshot makes unnecessary, including
@@ -47,7 +48,7 @@ func (s *Store) Seal() (raft.Index, error) { return s.log.Seal() }
 func (s *Store) DropOld() error {
 	base, err := s.newest()
 	if err != nil {
-		return nil // no snapshot makes anything unnecessary
+		return nil // without a snapshot, every segment is still needed
 	}
 	if err := s.log.Release(base.Index + 1); err != nil {
 		return err

@@ -28,8 +28,8 @@ type Source struct {
 	Snapshot raft.SnapshotMeta
 	Content  func() (io.ReadCloser, error)
 
-	// Entries yields the entries after the snapshot, of every kind and without a gap. An error ends
-	// them. nil: there are none.
+	// Entries yields the entries after the snapshot, of every kind and without a gap. It stops after
+	// the first error. It is nil if there are no entries.
 	Entries iter.Seq2[raft.Entry, error]
 }
 
@@ -37,7 +37,7 @@ type Source struct {
 type Stopped struct {
 	Source
 	Node uint64        // 0 in a restored directory that no node has used
-	Last raft.Position // of the last entry of Source, or of its snapshot
+	Last raft.Position // the last entry of Source; without entries, the end of its snapshot
 
 	// Damage is the reason why a node would not start on the directory, or nil. If it is set, Source
 	// has the data that is still readable, which may be nothing.
@@ -94,7 +94,7 @@ func (s *Stopped) read(dir disk.Dir, id Identity) error {
 		return nil
 	}
 	if id.Cluster != "" && !HasRestored(dir) {
-		return nil // the node has not copied the data yet
+		return nil // a member that has yet to copy the restored data from the leader
 	}
 	src, err := OpenRestored(dir)
 	if err == nil {
@@ -110,8 +110,8 @@ func (s *Stopped) read(dir disk.Dir, id Identity) error {
 	return nil
 }
 
-// take sets the source to the snapshot base, which may be zero, and to the elements of entries that
-// come after base.
+// take fills s.Source with the snapshot base, which may be zero, and with the entries after it. It
+// skips any entries that base includes.
 func (s *Stopped) take(dir disk.Dir, id Identity, base snapshot.Info, entries []raft.Entry) {
 	s.Last = raft.Position{Index: base.Index, Term: base.Term}
 	s.Snapshot = raft.SnapshotMeta{LastIncludedIndex: base.Index, LastIncludedTerm: base.Term}
@@ -178,8 +178,8 @@ func (s *Stopped) salvage(dir disk.Dir, id Identity) error {
 	return nil
 }
 
-// continues reports whether the consecutive entries of run include the last entry of the snapshot
-// base, or begin right after it.
+// continues reports whether run, a sequence of consecutive entries, can follow the snapshot base.
+// It must contain the snapshot's last entry, or begin right after that entry.
 func continues(run []raft.Entry, base snapshot.Info) bool {
 	first := run[0].Index
 	if first > base.Index {
@@ -189,9 +189,9 @@ func continues(run []raft.Entry, base snapshot.Info) bool {
 	return at < raft.Index(len(run)) && run[at].Term == base.Term
 }
 
-// guessIdentity returns an identity whose Peers are the founders' IDs that are still legible in a
-// damaged identity file. If none is legible, Peers has only the given node. A replay from entry 1
-// needs these IDs.
+// guessIdentity extracts the founders' IDs from a damaged identity file, as far as they are
+// legible, and returns them as Peers. If none is legible, Peers has only the given node. Replaying
+// the log from entry 1 needs these IDs as the first configuration.
 func guessIdentity(dir disk.Dir, node uint64) (id Identity) {
 	text, _ := readFile(dir, identityName, identityMax)
 	_, peers, _ := strings.Cut(string(text), `"peers"`)

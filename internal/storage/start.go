@@ -21,8 +21,10 @@ type Startup struct {
 
 // Start is the first step of a node's start. It continues an interrupted repair, and then calls
 // OpenIdentity. If precheck is set and the directory is a member's, it changes nothing, and sets
-// Startup.Unchecked instead. If want.Node is 0, a member or a founder keeps its stored node ID, and
-// any other directory has none.
+// Startup.Unchecked instead.
+//
+// If want.Node is 0, the directory of a member, of a founder from Node.Bootstrap, or of an
+// unfinished repair keeps its stored node ID. Any other directory starts without an ID.
 func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 	if s.Repair, err = loadRepair(dir); err != nil {
 		return s, err
@@ -40,7 +42,7 @@ func Start(dir disk.Dir, want Identity, precheck bool) (s Startup, err error) {
 		s.Identity, err = r.reset(dir, want)
 		return s, err
 	case r != nil && id.Cluster != r.Cluster && (id.Cluster != "" || id.Restored()):
-		s.Repair = nil // the directory has been given other data since
+		s.Repair = nil // the record is stale: the directory now holds other data
 	case r != nil:
 		want.Node = cmp.Or(want.Node, r.Node)
 	}

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An Owned returns these errors inside a *FullError. As on a full disk, the caller must keep
-// running and retry, because its memory may hold the last copy of the data.
+// The methods of Owned return these errors inside a *FullError, so that the caller treats deleted
+// files like a full disk. It must keep running and retry, because its memory may hold the last copy
+// of the data.
 var (
 	ErrDeleted    = errors.New("deleted by another process")
 	ErrDirDeleted = fmt.Errorf("the directory was %w", ErrDeleted)
@@ -31,8 +32,8 @@ type Owned struct {
 	hasOtherData atomic.Bool
 
 	unlock func()
-	// former holds the directories that Reclaim has left. They stay open, because a call may still be
-	// using their descriptors.
+	// former holds the directories that d used before Reclaim switched to another. They stay open,
+	// because a concurrent call may still be using their descriptors.
 	former []*os.File
 
 	mu    sync.Mutex // is never held during I/O
@@ -56,7 +57,7 @@ func Own(path string) (*Owned, error) {
 		return nil, err
 	}
 	d := &Owned{given: path, absolute: absolute, unlock: unlock, files: map[string]*fileID{}}
-	d.working, _ = os.Stat(".") // nil matches no directory
+	d.working, _ = os.Stat(".") // after an error it is nil, which matches no directory
 	names, err := d.List()
 	if err == nil {
 		d.dir, err = os.Open(absolute)
@@ -144,8 +145,8 @@ func (d *Owned) Create(name string) (File, error) {
 	return file, err
 }
 
-// Rename implements Dir. It drops the records of both names during the rename, so that a concurrent
-// call of Missing reports neither.
+// Rename implements Dir. During the rename, d does not track either name, so that a concurrent call
+// of Missing does not report the file as taken away.
 func (d *Owned) Rename(oldName, newName string) error {
 	if d.hasOtherData.Load() {
 		return d.pathError("rename", oldName, unix.ENOENT)
@@ -167,7 +168,8 @@ func (d *Owned) Rename(oldName, newName string) error {
 func (d *Owned) Remove(name string) error {
 	own := d.record(name, nil)
 	if d.hasOtherData.Load() {
-		// Still remove the node's own files: a released segment that stayed would leave a gap in the log.
+		// Another node's data is in the directory, so remove only a file that this node has written. Such
+		// a file must go: a released segment that stayed would leave a gap in the log.
 		if found, _ := identify(d.descriptor(), name); own == nil || *own != found {
 			return d.pathError("remove", name, unix.ENOENT)
 		}

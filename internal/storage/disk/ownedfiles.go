@@ -62,8 +62,8 @@ func (d *Owned) recorded(name string) *fileID {
 	return d.files[name]
 }
 
-// setWritable updates the record of an open file with its current size and time, and with
-// isWritable. It does nothing if another file has taken the name.
+// setWritable records whether a file is open for writing, along with its current size and
+// modification time. It does nothing if another file has taken the name.
 func (d *Owned) setWritable(name string, isWritable bool) {
 	found, err := identify(d.descriptor(), name)
 	found.isWritable = isWritable
@@ -74,7 +74,8 @@ func (d *Owned) setWritable(name string, isWritable bool) {
 	}
 }
 
-// writableFile records its final size and time when it is closed.
+// writableFile is a file of an Owned that is open for writing. Its Close records the final size and
+// modification time.
 type writableFile struct {
 	*osFile
 	dir  *Owned

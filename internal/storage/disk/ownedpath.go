@@ -24,9 +24,10 @@ func makeAbsolute(path string) string {
 }
 
 // Path returns the path at which a restart would look for the directory. That is normally the
-// absolute path, because the process may change its working directory. But if the absolute path no
-// longer exists and the process is still in the same working directory, that directory may have
-// been renamed. Path then returns the path that was passed to Own.
+// absolute path, because the process may change its working directory. But renaming the working
+// directory breaks the absolute path, and leaves a relative one valid. So if the absolute path is
+// gone, and the process has not changed its working directory, Path returns the path that was
+// passed to Own.
 func (d *Owned) Path() string {
 	if d.given == d.absolute {
 		return d.given
@@ -88,9 +89,10 @@ func (d *Owned) Reclaim(accept func(Dir) error) error {
 	return nil
 }
 
-// checkDevice returns an error if other is on another device than this directory, unless this
-// directory is deleted. other is then probably the mount point of a detached disk. The next boot
-// would mount the disk again, and the node would start with outdated files.
+// checkDevice returns an error if other, the directory that is now at d's path, is on another
+// device. That probably means that d's disk was unmounted, and other is the bare mount point. If
+// the node wrote there, the next boot would mount the disk again, and the node would start with
+// outdated files. Another device is allowed if d's directory was deleted.
 func (d *Owned) checkDevice(other *os.File) error {
 	var own, found unix.Stat_t
 	err := errors.Join(unix.Fstat(d.descriptor(), &own), unix.Fstat(int(other.Fd()), &found))
@@ -105,7 +107,7 @@ func (d *Owned) checkDevice(other *os.File) error {
 func (d *Owned) relock(path string, dir int) error {
 	found, err := identify(dir, LockName)
 	if err != nil && err != unix.ENOENT {
-		return err // a second lock on the same file would look like another process's
+		return err // d may still hold the lock, and locking again would conflict with it
 	}
 	if held := d.recorded(LockName); err == nil && (held == nil || held.hasInodeOf(found)) {
 		return nil
@@ -116,7 +118,7 @@ func (d *Owned) relock(path string, dir int) error {
 	}
 	d.unlock()
 	d.unlock = unlock
-	found, _ = identify(dir, LockName) // if it is gone again, the next call notices
+	found, _ = identify(dir, LockName) // if the lock file is gone again, the next call notices
 	d.record(LockName, &found)
 	return nil
 }

@@ -38,14 +38,14 @@ func syncOpenDir(dir *os.File) error {
 	return err
 }
 
-// LacksInodes reports whether the file system of path has no free inodes. path need not exist. Such
-// a file system returns the same error as a full disk.
+// LacksInodes reports whether the file system of path has no free inodes, which causes the same
+// error as a full disk. path need not exist.
 func LacksInodes(path string) bool {
 	for {
 		var s syscall.Statfs_t
 		err := retryInterrupted(func() error { return syscall.Statfs(path, &s) })
 		if err != syscall.ENOENT || path == filepath.Dir(path) {
-			return err == nil && s.Files > 0 && s.Ffree == 0 // btrfs counts no inodes
+			return err == nil && s.Files > 0 && s.Ffree == 0 // btrfs reports 0 inodes in total
 		}
 		path = filepath.Dir(path)
 	}

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// adoptOwner makes the owner of a directory the owner of its files and its archive too, if this
+// adoptOwner gives the files and the archive in a directory to the directory's owner, if this
 // process runs as root. An operator may run restore or recover as root, and a node that runs as
 // another user could otherwise not read the new files.
 func adoptOwner(path string) error {

@@ -30,7 +30,7 @@ func (e *ClusterError) Error() string { return "the directory belongs to cluster
 // Survivor describes the directory of a stopped node.
 type Survivor struct {
 	Node   uint64
-	Origin storage.Origin    // its cluster, and its last readable entry
+	Origin storage.Origin    // the directory's cluster, and its last readable entry
 	Damage *disk.DamageError // nil: it is intact
 
 	// Database is the fault that the node has recorded for its application's database. It is zero if
@@ -120,7 +120,7 @@ func precheck(path string, dir disk.Dir, cluster string) error {
 		return err
 	}
 	defer unlock()
-	id, _ := storage.LoadIdentity(dir) // without an identity, the log names the cluster
+	id, _ := storage.LoadIdentity(dir) // if this fails, Recover checks the cluster ID in the log
 	if found := cmp.Or(id.Cluster, id.Origin.Cluster); found != "" && found != cluster {
 		return &ClusterError{found}
 	}
@@ -146,7 +146,7 @@ func (a archive) Prepare() error {
 			break
 		}
 	}
-	return os.MkdirAll(a.path(), 0o700) // the next sync of the data directory makes both durable
+	return os.MkdirAll(a.path(), 0o700) // the next sync of the data directory makes this durable
 }
 
 func (a archive) Move(name, newName string) error {

@@ -68,7 +68,8 @@ func Restore(path string, src storage.Source) (origin storage.Origin, err error)
 	return origin, adoptOwner(path)
 }
 
-// missingPaths returns those of path and its parent directories that do not exist, deepest first.
+// missingPaths returns path and each of its parent directories, as far as they do not exist,
+// deepest first.
 func missingPaths(path string) (missing []string) {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

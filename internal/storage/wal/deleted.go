@@ -13,9 +13,9 @@ import (
 // they would be lost at a restart either way. If the log blocked instead, its node could not vote,
 // and the cluster could not back up its last copy of the data.
 
-// discardBytes is the free space that a log reports when it begins to discard writes. It is enough
-// for the entries in flight, and it limits the entries that a follower holds in memory while it
-// cannot save a snapshot.
+// discardBytes is how many bytes a log whose directory was deleted discards before it reports that
+// it has no space. That is enough for the entries in flight. The limit bounds the entries that a
+// follower holds in memory while it cannot save a snapshot.
 const discardBytes = 32 << 20
 
 // writeOrDiscard calls write, and handles files that another process has deleted. It retries once
@@ -23,15 +23,15 @@ const discardBytes = 32 << 20
 func (l *Log) writeOrDiscard(buf []byte) error {
 	err := l.write(buf)
 	if errors.Is(err, disk.ErrDeleted) {
-		err = l.write(buf) // retry without the deleted spare
+		err = l.write(buf) // the file prepared for the next segment is gone; retry without it
 	}
 	if !errors.Is(err, disk.ErrDirDeleted) {
 		return err
 	}
 	newest := &l.segments[len(l.segments)-1]
 	if size, unknown := l.sizeOf(newest.name); size > 0 || unknown != nil {
-		// Do not discard. The segment may still exist, among another node's data, and a restart could
-		// find it there.
+		// Do not discard the write. The newest segment may still exist, in a directory that another
+		// node's data has taken over, and a restart could find it there.
 		return err
 	}
 	newest.limit = newest.end
@@ -44,9 +44,10 @@ func (l *Log) writeOrDiscard(buf []byte) error {
 	return nil
 }
 
-// Outdated returns the names of the segments whose writes were partly discarded, and MarkName if
-// the mark on disk is missing or is not the newest. It reads the mark through dir. dir must not
-// wait for a free file descriptor, because Outdated holds the lock that Append needs.
+// Outdated returns the names of the log's files that lack some of its writes: each segment with
+// discarded writes, and MarkName if the mark on disk is missing or is not the newest. It reads the
+// mark through dir. dir must not wait for a free file descriptor, because Outdated holds the lock
+// that Append needs.
 func (l *Log) Outdated(dir disk.Dir) (names []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,8 +63,9 @@ func (l *Log) Outdated(dir disk.Dir) (names []string) {
 	return names
 }
 
-// Reconcile forgets the prepared files that are gone. It sets aside the segments that another
-// process has put into the directory, because a start would find a gap after them.
+// Reconcile adapts the log to changes that another process has made in its directory. It forgets
+// the deleted files that were prepared for future segments. It sets aside any segment that is not
+// this log's, because a restart would find a gap after that segment.
 func (l *Log) Reconcile() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

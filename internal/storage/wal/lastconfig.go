@@ -11,9 +11,9 @@ import (
 
 // LastConfig returns the configuration entry that was written last, or the zero Entry. Like Salvage
 // it skips damage and changes nothing, but it keeps no other entry in memory. It reads the segments
-// newest first, and ignores older segments that hold only entries up to the index since.
+// newest first, and stops once the remaining ones hold no entry after the index since.
 func LastConfig(dir disk.Dir, since raft.Index) (last raft.Entry, err error) {
-	names, err := dir.List() // ascending, and so by generation
+	names, err := dir.List() // sorted by name, so the oldest segment comes first
 	if err != nil {
 		return last, fmt.Errorf("list log: %w", err)
 	}

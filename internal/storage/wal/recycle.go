@@ -8,20 +8,23 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// Filling a spare with zeros writes as many bytes as the log itself. The file of a released segment
-// needs no zeros: its blocks are allocated, and its old write groups are invalid under the
-// generation and salt of a new name. But Prepare makes a new spare as soon as the log has used the
-// last one, so a segment is nearly always released while a spare exists. The log therefore keeps
-// one released segment as the "next spare". That file has the name spareTemp, which no version of
-// drystone reads and every version may delete.
+// A spare is a file that is prepared to become the next segment. Filling each spare with zeros
+// doubles the bytes that the log writes. The file of a released segment can be reused without
+// zeros: its blocks are allocated, and its old write groups become invalid once it has a new name,
+// with a new generation and salt.
+//
+// But Prepare makes a new spare as soon as the log has used the last one, so a spare nearly always
+// exists when a segment is released. The log therefore keeps one released segment in reserve, as
+// the "next spare". That file has the name spareTemp, which no version of drystone reads and every
+// version may delete.
 
 // recycleFreeSegments is how many segments must fit in the free space, beyond KeepFreeBytes, for
-// the log to keep a next spare.
+// the log to keep a released segment for reuse while it already has a spare.
 const recycleFreeSegments = 4
 
-// recycle takes the oldest segment out of the log. Its file becomes the spare or the next spare, or
-// is removed. After a crash before the directory is synced, only the newest of the released
-// segments can reappear.
+// recycle disposes of the file of s, the log's oldest segment. It keeps the file for reuse, as the
+// spare or the next spare, or else removes it. After a crash before the directory is synced, only
+// the newest of the released segments can reappear.
 func (l *Log) recycle(s *segment) error {
 	name, ready := spareName, &l.spare
 	if l.spare > 0 {
@@ -51,8 +54,9 @@ func (l *Log) hasSpaceToRecycle() bool {
 		free-l.options.KeepFreeBytes >= recycleFreeSegments*l.options.SegmentBytes
 }
 
-// useNextSpare renames the next spare to the spare, if there is no spare. If the disk is short of
-// space, it removes the next spare instead.
+// useNextSpare turns the released segment that the log keeps for reuse into the spare, which is the
+// file for the next segment, unless there is a spare already. If the disk is short of space, it
+// removes the released segment instead.
 func (l *Log) useNextSpare() error {
 	switch {
 	case l.nextSpare == 0:
@@ -74,8 +78,8 @@ func (l *Log) useNextSpare() error {
 }
 
 // DropNextSpare removes the released segment that the log keeps for reuse, if there is one. Call it
-// when any write has found the disk full: the free space does not show a user's quota, nor how much
-// a snapshot needs.
+// when any write has found the disk full. The log's own check of the free space is not enough,
+// because it misses a user's quota, and the space that a snapshot needs.
 func (l *Log) DropNextSpare() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

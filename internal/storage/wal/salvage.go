@@ -14,15 +14,15 @@ type Salvaged struct {
 	Node    uint64
 	Runs    [][]raft.Entry // sequences of consecutive entries, oldest first; none is empty
 
-	last   uint64 // the number of the last group that was read
-	intact bool   // no group was lost since the last entry
+	last   uint64 // the number of the last write group that was read
+	intact bool   // no write group was unreadable since the last entry
 }
 
 // Salvage reads every valid write group of every segment, including those after damage, and changes
-// nothing. A lost group ends a run of entries, unless the entries after it show that it held no
-// entry.
+// nothing. After an unreadable group it begins a new run of entries, unless the next entry provably
+// continues the previous run (see onEntry).
 func Salvage(dir disk.Dir) (*Salvaged, error) {
-	names, err := dir.List() // ascending, and so by generation
+	names, err := dir.List() // sorted by name, so the oldest segment comes first
 	if err != nil {
 		return nil, fmt.Errorf("list log: %w", err)
 	}
@@ -96,10 +96,10 @@ func (s *Salvaged) onEntry(e raft.Entry) {
 		run := s.Runs[n-1]
 		first := run[0].Index
 		if e.Index > first && e.Index-first <= raft.Index(len(run)) {
-			// e continues the run only if no lost write group has overwritten the entry before e. That holds
-			// if both entries have the same term, or if no group was lost. It also holds if e is the no-op
-			// of a later term: a leader that had overwritten the entry would have put its no-op in the lost
-			// group.
+			// e continues the run only if the entry before e was not overwritten in an unreadable write
+			// group. That is certain if both entries have the same term, or if no group was unreadable. It
+			// is also certain if e is the no-op with which a later term begins: had that term's leader
+			// overwritten the entry, its no-op would be in the unreadable group, and not here.
 			before := run[e.Index-first-1].Term
 			if before == e.Term || before < e.Term && (intact || e.Kind == raft.EntryNoop) {
 				s.Runs[n-1] = append(run[:e.Index-first], e)

@@ -84,8 +84,8 @@ func (s segment) verify(dir disk.Dir) error {
 			return &DamageError{File: s.name, Offset: off, Detail: "a durable write group is invalid"}
 		}
 		before, off = g, min(sectorEnd(g.end(), first.sector), s.end)
-		// Skip the padding, and ignore an error: reading the next group returns it again, and the padding
-		// of the last group is not needed.
+		// Skip the padding after the group. An error can be ignored here: if another group follows,
+		// reading it returns the same error.
 		_, _ = r.Discard(int(off - g.end()))
 	}
 	return nil
@@ -99,7 +99,7 @@ func (s segment) skimGroup(r *bufio.Reader, off int64) (g group, ok bool, err er
 	if g.header, g.crc, ok = readHeader(b, s.gen, s.salt); !ok {
 		return g, false, err
 	}
-	_, _ = r.Discard(headerBytes) // it is buffered
+	_, _ = r.Discard(headerBytes) // cannot fail, because Peek has buffered the header
 	sum := crc32.New(castagnoli)
 	for rest := int64(g.length); rest > 0; rest -= int64(len(b)) {
 		if b, err = r.Peek(int(min(rest, int64(r.Size())))); err != nil {
@@ -113,8 +113,8 @@ func (s segment) skimGroup(r *bufio.Reader, off int64) (g group, ok bool, err er
 
 // Seal rewrites the mark, and begins a new segment that starts with the current term and vote. It
 // returns the index of the last entry in the older segments. Once a snapshot includes that entry,
-// Release removes all those segments. It does not recycle them, because their disk blocks may be
-// bad. Errors are those of Append.
+// Release deletes all those segments, and does not reuse their files, whose disk blocks may be bad.
+// The errors are those of Append.
 func (l *Log) Seal() (raft.Index, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,7 +136,7 @@ func (l *Log) Seal() (raft.Index, error) {
 	return l.tail.last, nil
 }
 
-// unlessMissing returns err, or nil if err means that the file does not exist. So the log can
+// unlessMissing returns err, or nil if err means that the file does not exist. It lets the log
 // release a segment whose file is already gone.
 func unlessMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
