@@ -20,8 +20,8 @@ type Application struct {
 	// one that puts upgrades on hold. They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
-	// CountsMemory is true if data_bytes approximates the memory that the data occupies, as it does in
-	// the store.
+	// CountsMemory is true if the reported size of the data (data_bytes) approximates the memory that
+	// the data occupies, as it does in the store.
 	CountsMemory bool
 
 	Errors     Table  // added to the built-in error table

@@ -53,10 +53,10 @@ func (c *Call) AdmitBackup(ctx context.Context) (release func(), _ *Error) {
 }
 
 // readAcknowledged runs a query of the given kind on this node, once the node has applied all
-// acknowledged writes. A linearizable read alone is not enough, because a node with a full disk has
-// the leader answer it. So a linearizable read first obtains a log index, and a stale read then
-// waits until this node has applied that index. The result of a ViewQuery carries the leader's time
-// from the first read.
+// acknowledged writes. A linearizable read alone is not enough, because a node with a full disk
+// forwards such a read to the leader. So readAcknowledged makes two reads: a linearizable read
+// obtains a log index, and a stale read runs the query once this node has applied that index. For a
+// ViewQuery, the result also carries the leader's time, which the first read obtains.
 func (c *Call) readAcknowledged(ctx context.Context, kind api.QueryKind) (
 	result api.ReadResult, _ *Error,
 ) {

@@ -18,7 +18,8 @@ import (
 // It then claims enough memory for one value and is resent. If it is refused again, it claims
 // enough for the largest possible reply.
 
-// MaxReplyBytes is the size of the largest reply that the store returns, except to a Redis write.
+// MaxReplyBytes limits the size of the store's replies. For a Redis write, the cluster's settings
+// may allow more; see largestReply.
 const MaxReplyBytes = 16 << 20
 
 // FreeBodyBytes is the size of the largest request body that is not counted against the node's
@@ -26,8 +27,12 @@ const MaxReplyBytes = 16 << 20
 const FreeBodyBytes = 32 << 10
 
 const (
-	bodyCopies       = 3 // a body is in memory as received, as a command, and in a batch
-	smallReplyCopies = 2 // a reply is in memory in the store's and in the protocol's encoding
+	// bodyCopies counts the copies of a request body in memory: as it was received, as an encoded
+	// command, and in a batch for the log.
+	bodyCopies = 3
+	// smallReplyCopies counts the copies of a reply in memory: one in the store's encoding, and one in
+	// the protocol's.
+	smallReplyCopies = 2
 )
 
 func claimOfBody(size int64) int64 {
@@ -126,8 +131,8 @@ func (c *Call) waitForBudget(ctx context.Context, total int64) (refusal api.Code
 	return api.CodeOverload
 }
 
-// AwaitTurn gives up after maxTurnWait in total, or when the byte budget's queue has not advanced
-// for the duration stalledQueue.
+// stalledQueue and maxTurnWait are the timeouts of AwaitTurn. It gives up when the byte budget's
+// queue has not advanced for stalledQueue, or after maxTurnWait in total.
 const stalledQueue, maxTurnWait = 2 * time.Second, 30 * time.Second
 
 // AwaitTurn waits in the byte budget's queue until claim has grown to total bytes, and returns "".
@@ -172,8 +177,8 @@ func (c *Call) claimLargerReply(ctx context.Context, limit uint64) (uint64, api.
 	return larger, c.waitForBudget(ctx, c.bodyClaim+int64(bytes))
 }
 
-// largestReply returns the maximum size of the call's reply. A reply that consists of a single
-// stored value may be larger.
+// largestReply returns the limit on the size of the call's reply. Only a reply that consists of a
+// single stored value may exceed that limit.
 func (c *Call) largestReply() uint64 {
 	if !c.isRedisWrite() {
 		return MaxReplyBytes

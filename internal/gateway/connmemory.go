@@ -20,11 +20,11 @@ import (
 // are closed.
 
 const (
-	// connectionBytes estimates the maximum memory that a connection uses without being charged: its
-	// goroutines and freeConnBytes. TLS adds tlsBytes.
+	// connectionBytes estimates how much memory a connection can use outside any budget: the memory of
+	// its goroutines, plus freeConnBytes. A TLS connection uses tlsBytes more.
 	connectionBytes, tlsBytes = 32 << 10, 16 << 10
-	// freeConnBytes is how much memory a connection may hold without a claim. It is enough for an
-	// ordinary request, which therefore never waits for memory.
+	// freeConnBytes is how much memory a connection may hold without reserving it from a budget. It is
+	// enough for an ordinary request, which therefore never waits for memory.
 	freeConnBytes = 20 << 10
 	// inputCopies is how many bytes are charged for each byte of input. It covers the input buffer and
 	// the data that is parsed from it.
@@ -33,7 +33,8 @@ const (
 	// wait. If each connection waited only for enough memory for its next read, partial requests would
 	// fill the budget and block each other.
 	turnBytes = 128 << 10
-	// maxHandshakeBytes bounds a client's part of a TLS handshake, whose buffer is never freed.
+	// maxHandshakeBytes limits how much a client may send in a TLS handshake, because the buffer that
+	// receives the handshake is never freed.
 	maxHandshakeBytes = 16 << 10
 
 	// assumedMemory stands in for a node's memory if that is not known.
@@ -41,13 +42,15 @@ const (
 
 	// reserveTimeout is how long a connection may wait for memory before it is closed.
 	reserveTimeout = 30 * time.Second
-	// stalledTimeout is how long a charged connection may wait for its client to send or receive data
-	// while the connection's budget is exhausted.
+	// stalledTimeout is how long a client may stall a read or write before its connection is closed.
+	// It applies only to a connection that has reserved memory from a budget, and only while that
+	// budget is exhausted.
 	stalledTimeout = time.Second
 	// anonymousTimeout is how long a connection that has not presented a token may stay open without a
 	// request. The timeout restarts after a pause of the process.
 	anonymousTimeout = 7 * time.Second
-	// shedEvery is the minimum interval at which shedIfOverdrawn searches for connections to close.
+	// shedEvery is the minimum interval at which shedIfOverdrawn searches for connections to close. It
+	// is also how long a client must have stalled for that search to close its connection.
 	shedEvery = 50 * time.Millisecond
 )
 
@@ -79,15 +82,18 @@ func (b *Connections) FitMemory(bytes int64, hasTLS bool) {
 	m.anonymous = budget.New(shares.AnonymousBuffers.Of(bytes))
 }
 
-// charge tracks the memory that a connection holds. Its claim covers only the part above
-// freeConnBytes.
+// charge tracks the memory that a connection holds. Only the part above freeConnBytes is reserved
+// from a budget, in claim.
 type charge struct {
-	input   atomic.Int64 // bytes for the connection's buffers and a request's header
-	payload atomic.Int64 // bytes for the small body and reply of the connection's call
+	input atomic.Int64 // bytes for the connection's buffers and a request's header
+	// payload is the memory of the current request's body and reply, if they are too small to count
+	// against the byte budget.
+	payload atomic.Int64
 	claimed atomic.Int64
 	pool    atomic.Pointer[budget.Budget] // the budget that the claim counts against
-	// awaitedAt is when a charged connection began to wait for its client (see Connections.now). It is
-	// 0 if the connection is not waiting.
+	// awaitedAt is when the connection began its current read or write, as a value of Connections.now.
+	// It is 0 if no read or write is in progress, or if the connection held no reserved memory when it
+	// began.
 	awaitedAt atomic.Int64
 
 	open   context.Context // ends when the connection is closed
@@ -124,8 +130,9 @@ func (c *Conn) stopCharging() {
 	c.charge.claim.Release()
 }
 
-// HoldInput records how many bytes the protocol holds for this connection's input, without waiting
-// for memory. Read increases that count, so the protocol must call HoldInput after each request.
+// HoldInput sets the count of bytes that the protocol holds for this connection's input. It does
+// not wait for memory. Read only ever increases the count, so the protocol must call HoldInput
+// after each request to reset it.
 func (c *Conn) HoldInput(bytes int) {
 	c.charge.input.Store(int64(bytes))
 	c.updateClaim(0)
@@ -211,17 +218,19 @@ func (c *Conn) updateClaim(timeout time.Duration) bool {
 	return true
 }
 
-// awaitClient records the time at which a charged connection begins a read or write, which may
-// block until the client sends or receives data. shed uses that time to find stalled clients.
+// awaitClient records when a read or write begins, if the connection holds reserved memory
+// (IsCharged). The read or write may block until the client sends or receives data, and shed uses
+// the recorded time to find clients that have stalled.
 func (c *Conn) awaitClient() {
 	if c.IsCharged() {
 		c.charge.awaitedAt.Store(c.budget.now())
 	}
 }
 
-// closeStalled closes the anonymous connections that have been inactive for anonymousTimeout. If a
-// budget is exhausted, it also closes that budget's charged connections that have waited for their
-// clients for longer than stalledTimeout. The caller holds mu.
+// closeStalled closes the connections that have presented no token, and have been inactive for
+// anonymousTimeout. If a memory budget is exhausted, it also closes the connections that hold
+// memory from it and whose clients have stalled for longer than stalledTimeout. The caller holds
+// mu.
 func (b *Connections) closeStalled() {
 	for _, pool := range []*budget.Budget{b.memory.shared, b.memory.anonymous} {
 		if used, waiting := pool.Usage(); waiting > 0 || used > pool.Size() {

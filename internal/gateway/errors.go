@@ -24,7 +24,7 @@ type Error struct {
 	Code      api.Code
 	Status    int    // HTTP status
 	Title     string // the kind of error, in a few words
-	Detail    string // the cause in this case
+	Detail    string // the cause of this particular failure
 	Outcome   Outcome
 	RetrySafe bool   // retrying the same request cannot apply it twice
 	Next      string // what the caller should do
@@ -32,7 +32,9 @@ type Error struct {
 	Step      int    // 1-based index of the transaction step that failed, or 0
 
 	Acknowledged bool // the request names a lease that an ack has already ended
-	AtWaitLimit  bool // the node is at its limit on blocked requests
+	// AtWaitLimit is true if the node refused to let the request block, because too many requests are
+	// blocked already, or because its connections hold too much memory.
+	AtWaitLimit bool
 }
 
 func (e *Error) Error() string { return e.Detail }
@@ -60,7 +62,7 @@ func refusalError(r *operation.Refusal, read bool) *Error {
 	if row := serviceErrors.find(api.Code(r.Code)); row != nil && !r.Own {
 		next = cmp.Or(r.Next, row.Next)
 	}
-	if !r.Own || !read { // a read that the service itself refused needs no such note
+	if !r.Own || !read { // omit "Nothing was changed" if the service itself refused a read
 		next = "Nothing was changed. " + next
 	}
 	return &Error{

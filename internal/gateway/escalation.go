@@ -49,8 +49,9 @@ func (c *Call) escalate(ctx context.Context, a *node.Attempt) {
 	}
 }
 
-// runAsLongRequest handles an attempt that has exceeded the low limits of a trial. It waits for the
-// node's long-request turn, and then resubmits the attempt with the full limits.
+// runAsLongRequest handles a first attempt that was refused because it needs more execution steps
+// than its low limit allows. It waits until no other long request of this node is running, and then
+// resubmits the attempt with the full limits.
 func (c *Call) runAsLongRequest(ctx context.Context, a *node.Attempt) {
 	if !c.awaitLongTurn(ctx) {
 		a.Refuse(api.CodeLongScript)
@@ -65,12 +66,13 @@ func (c *Call) runAsLongRequest(ctx context.Context, a *node.Attempt) {
 		return
 	}
 	c.resubmit(ctx, a)
-	c.escalate(ctx, a) // the call keeps its turn if the log entry had no steps left
+	c.escalate(ctx, a) // any further attempts run while the call holds the long-request turn
 }
 
-// prepareForNextEntry prepares another attempt of a write that was refused because earlier requests
-// in its log entry had used up the entry's steps. It returns a refusal code if the call has waited
-// too long, or its client has given up.
+// prepareForNextEntry prepares to resubmit a write in a new log entry. The requests in one entry
+// share a limit on execution steps, and the write was refused because earlier requests had used it
+// up. prepareForNextEntry returns a refusal code if the call has waited too long, or its client has
+// given up.
 func (c *Call) prepareForNextEntry() (refusal api.Code) {
 	if c.turnWaitLeft() < 0 {
 		return api.CodeLongScript

@@ -8,10 +8,11 @@ import (
 	"github.com/drystone-store/drystone/internal/node/sockets"
 )
 
-// Every connection is anonymous until its first request presents a token. So while there are at
-// most maxNewcomers anonymous connections, those that have been inactive for less than newcomerAge
-// are closed last. Otherwise new clients would evict each other at a node that is full of idle,
-// authenticated connections.
+// A newcomer is an anonymous connection that has been inactive for less than newcomerAge, while the
+// node has at most maxNewcomers anonymous connections. Anonymous connections are normally closed
+// first, but newcomers are closed last, because even a legitimate client is anonymous until its
+// first request presents a token. Otherwise new clients would evict each other at a node that is
+// full of idle, authenticated connections.
 const (
 	maxNewcomers = 8
 	newcomerAge  = time.Second
@@ -70,10 +71,10 @@ func (b *Connections) removeAnonymous(c *Conn) {
 }
 
 // nextVictim returns the connection to close to make space for a new one, or nil if none may be
-// closed. It chooses the candidate with the highest rank. Ranks are compared first by class:
-// unauthenticated (1), authenticated (0) or newcomer (-1). Ties go to the connection whose source
-// has more anonymous connections, and then to the one that has been inactive longer. The caller
-// holds mu.
+// closed. Unauthenticated connections are closed first, then authenticated ones, and last the few
+// anonymous connections that have only just connected (see maxNewcomers). Within each of these
+// classes, it prefers the client machine with the most anonymous connections, and then the
+// connection that has been inactive longest. The caller holds mu.
 func (b *Connections) nextVictim(now int64) (victim *Conn) {
 	var highest [3]int64
 	for c := range b.open {
@@ -82,7 +83,10 @@ func (b *Connections) nextVictim(now int64) (victim *Conn) {
 			!(c.uploading.Load() && inactive > int64(stalledUpload)) {
 			continue
 		}
-		rank := [3]int64{2: inactive} // class, connections of its source, inactive time
+		// The connection with the highest rank is closed. The elements, in order of importance, are: 1 if
+		// the connection is unauthenticated, 0 if it is authenticated, or -1 if it is a newcomer; the
+		// number of anonymous connections from its machine; and how long it has been inactive.
+		rank := [3]int64{2: inactive}
 		switch {
 		case c.authenticated.Load():
 		case c.source == nil:

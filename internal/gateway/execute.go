@@ -79,9 +79,11 @@ func (c *Call) newAttempt() *node.Attempt {
 	a.LateResult = c.protocol.LateResult
 	a.PutsBack = c.protocol.PutsBack
 	if op.ReturnsValues && !c.ShortReply && c.gateway.HasVersion(api.MaxReplySince) {
-		a.Request.MaxReply = api.SmallReply // this also makes the request a trial
+		// A reply limit also makes the request a trial, which has a low limit on execution steps.
+		a.Request.MaxReply = api.SmallReply
 	} else if op.MayRunLong && c.gateway.clusterVersion.Load() >= api.RefusalsSince {
-		// Use the cached version, because HasVersion reloads it while an upgrade is on hold.
+		// The condition above reads the cached cluster version directly. HasVersion would fetch the
+		// node's status for every write while an upgrade is on hold.
 		a.Request.BeginTrial()
 	}
 	return a
@@ -146,7 +148,8 @@ func (c *Call) writeError(r *api.Result) *Error {
 		return c.Refusal(r.Code)
 	}
 	if c.RetriedByID && !c.hasIdentity() && c.assignedID.Node != 0 {
-		c.SetIdempotencyKey(c.assignedID.String()) // this cannot fail, because there is no session
+		// SetIdempotencyKey fails only for a call in a session, and this call has none.
+		c.SetIdempotencyKey(c.assignedID.String())
 	}
 	return c.UnknownOutcome(c.explainUnknown())
 }

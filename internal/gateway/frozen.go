@@ -22,10 +22,10 @@ const (
 	frozenUses
 )
 
-// frozenSlots holds the semaphores that limit the number of frozen states; each state takes one
-// semaphore slot. Besides the shared slots, each FrozenUse has a slot of its own, so that slow
-// clients of one use cannot starve another: a token with the role read must not be able to prevent
-// a backup.
+// frozenSlots holds the semaphores that limit how many frozen copies of the state exist at once.
+// Each copy takes one semaphore slot. Besides the shared slots, each purpose (FrozenUse) has a slot
+// of its own, so that slow clients cannot starve another purpose. For example, a token with the
+// role read must not be able to prevent a backup.
 type frozenSlots struct {
 	own    [frozenUses]chan struct{}
 	shared chan struct{}
@@ -46,7 +46,9 @@ func (c *Call) HoldFrozen(ctx context.Context, use FrozenUse, timeout time.Durat
 ) {
 	own, shared := c.gateway.frozen.own[use], c.gateway.frozen.shared
 	busy := "streaming its maximum of backups, exports and large replies"
-	if use == ForScript { // no shared slot: a script also uses a CPU core and max_script_bytes
+	// Long read-only scripts get no shared slot, so only one runs at a time. Besides the frozen state,
+	// each uses a CPU core and up to max_script_bytes of memory.
+	if use == ForScript {
 		shared, busy = nil, "running 1 long read-only script"
 	}
 	for _, slots := range []chan struct{}{own, shared} { // take a free slot, even during a shutdown

@@ -29,7 +29,9 @@ func (g *Gateway) warnOfHold(s *api.Status) {
 				api.ReleaseOf(s.ClusterVersion))
 		}
 		s.Warn(warning.HoldTooLate, message)
-	case s.StaleMs != api.NeverHeardMs: // a node that has not caught up may find a higher version
+	// Warn only once the node has caught up with a leader. Until then, the cluster version may be
+	// higher than the one in its status.
+	case s.StaleMs != api.NeverHeardMs:
 		condition := ""
 		for _, c := range g.tokens.Load().known {
 			if c.principal.Role == operation.BackupAgent && heldVersion(s) < api.BackupRoleSince {

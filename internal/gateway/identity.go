@@ -53,8 +53,9 @@ func (c *Call) Identity() api.Identity { return c.identity }
 
 func (c *Call) hasIdentity() bool { return c.identity.Key != "" || c.identity.Session != 0 }
 
-// unguarded returns the call's write in the form that deduplication compares: without its guard,
-// which is a condition that may differ between attempts. See statemachine.Deduplication.
+// unguarded returns the call's write without its guard, which is the form that deduplication
+// compares. A guard is a condition that the client reads anew for each attempt, such as the
+// revisions in an optimistic transaction. See statemachine.Deduplication.
 func (c *Call) unguarded() api.Request {
 	r, strip := c.request(), c.Operation.WithoutGuard
 	if strip != nil && c.gateway.HasVersion(api.GuardsSince) {
@@ -83,8 +84,8 @@ func (c *Call) knownID() string {
 	return c.formattedID
 }
 
-// RetriesByID reports whether the request ID of a write without identity can serve as the
-// idempotency key of its retry.
+// RetriesByID reports whether the cluster version lets a client retry a write that had no
+// idempotency key or session, by sending the write's request ID as the key.
 func (g *Gateway) RetriesByID() bool { return g.HasVersion(api.RetryByIDSince) }
 
 // localPrefix is the prefix of the IDs of requests that never reached the log. Their outcome cannot

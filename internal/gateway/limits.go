@@ -67,7 +67,9 @@ func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 // HashValueFits returns the setting max_value_bytes, and whether a hash may hold a value of size
 // bytes. The limit for a hash value may be a little above the setting; see api.MaxHashValueBytes.
 func (g *Gateway) HashValueFits(size uint64) (setting uint64, ok bool) {
-	setting, ok = g.BodyLimit(Raw, size) // a size above the setting refreshes the cluster version too
+	// If size exceeds the setting, BodyLimit fetches the node's status. That also refreshes the cached
+	// cluster version, which is used below.
+	setting, ok = g.BodyLimit(Raw, size)
 	return setting, ok || size <= api.MaxHashValueBytes(setting, g.clusterVersion.Load())
 }
 
@@ -109,8 +111,8 @@ func (g *Gateway) tooLarge(format string, arguments ...any) *Error {
 	return Errorf(api.CodeValueTooLarge, format, arguments...)
 }
 
-// ValueLimitUnknown returns a retryable error if the node has not loaded the cluster's settings, so
-// that BodyLimit is based on the default of max_value_bytes. Otherwise it returns nil.
+// ValueLimitUnknown returns a retryable error if the node has not loaded the cluster's settings
+// yet, and nil otherwise. Until they are loaded, BodyLimit uses the default of max_value_bytes.
 func (g *Gateway) ValueLimitUnknown() *Error {
 	s, ok := g.LocalStatus()
 	if !ok || s.Settings.MaxValueBytes > 0 || s.Health == api.HealthOK {

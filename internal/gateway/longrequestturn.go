@@ -18,16 +18,17 @@ import (
 // few.
 
 const (
-	// maxScriptWait is how long a script may wait for the long-request turn, or for a log entry with
-	// steps left. A script with a longer timeout may wait for that timeout.
+	// maxScriptWait is how long a script may wait to run: for other long requests to end, or for a log
+	// entry whose limit on execution steps is not used up. If the script's timeout is longer, that
+	// applies instead.
 	maxScriptWait = 5 * time.Second
-	// minTurnTime is the time that a command other than a script keeps for its execution. Its deadline
-	// is not extended, so it stops waiting for the turn minTurnTime before the deadline, or half of
-	// its timeout before it if that is less.
+	// minTurnTime is how long before its deadline a command stops waiting for the long-request turn,
+	// so that it still has time to execute. Half of the command's timeout applies if that is less.
+	// Scripts need no such margin, because their timeout restarts after the wait.
 	minTurnTime = time.Second
-	// A long-request turn that took longer than shortTurn is followed by a pause of the same length.
-	// The pause is capped at maxTurnPause or a quarter of the turn, whichever is longer. It leaves
-	// time for other requests, and for slower nodes to catch up.
+	// If a long request has run for longer than shortTurn, the node pauses for the same time before it
+	// starts the next one. The pause is capped at maxTurnPause or a quarter of the running time,
+	// whichever is longer. It leaves time for other requests, and for slower nodes to catch up.
 	shortTurn, maxTurnPause = 30 * time.Millisecond, 500 * time.Millisecond
 )
 
@@ -44,7 +45,7 @@ func (c *Call) IsScripted() bool {
 }
 
 // foundEntryFull reports whether a Redis write was refused because the earlier requests in its log
-// entry had used up the entry's steps.
+// entry had used up the limit on execution steps, which all requests in an entry share.
 func (c *Call) foundEntryFull(r *api.Result) bool {
 	return r.Code == api.CodeOverload && refusedInLog(r) && (c.isRedisWrite() || c.IsScripted())
 }
@@ -57,8 +58,8 @@ func (c *Call) turnWaitLeft() time.Duration {
 	return max(maxScriptWait, c.timeout) - time.Since(c.arrivedAt)
 }
 
-// restartScript restarts the timeout of a call that has waited, if the call is a script. For any
-// call, it returns a refusal code if the client has given up.
+// restartScript prepares a call that has waited for its next attempt. It returns a refusal code if
+// the client has given up. Otherwise, if the call is a script, it restarts the call's timeout.
 func (c *Call) restartScript() (refusal api.Code) {
 	if c.protocol.ClientGaveUp != nil && c.protocol.ClientGaveUp(time.Since(c.arrivedAt)) {
 		return api.CodeLongScript
@@ -91,10 +92,12 @@ func (c *Call) awaitLongTurn(ctx context.Context) bool {
 	return false
 }
 
-// claimLongReply waits, before a long request that returns values, while other calls overdraw the
+// claimLongReply delays a long request that returns values for as long as other calls overdraw the
 // byte budget. It returns a refusal code if the wait fails. If the budget is not overdrawn, it
-// reserves nothing, so the reply to a long request may exceed the budget. The memory of calls that
-// wait for the long-request turn is not counted, because they release nothing until this call ends.
+// returns at once and reserves nothing, so the reply may exceed the budget.
+//
+// The check ignores the memory of calls that wait for the long-request turn, because they release
+// nothing until this call ends.
 func (c *Call) claimLongReply(ctx context.Context) (refusal api.Code) {
 	const checkEvery = 100 * time.Millisecond
 	g, ctx := c.gateway, c.cancellation(ctx)

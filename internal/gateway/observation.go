@@ -44,7 +44,8 @@ func (c *Call) recordMetrics(elapsed time.Duration) {
 	}
 }
 
-// outcomeAndCode returns the labels of a finished call. Both are empty for a successful read.
+// outcomeAndCode returns the outcome and the error code with which metrics and events label a
+// finished call. Both are empty for a successful read.
 func (c *Call) outcomeAndCode() (outcome, code string) {
 	atLimit := c.protocol.partsAtLimit
 	switch {
@@ -82,7 +83,9 @@ func (c *Call) sendEvent(hub *events.Hub, name string) {
 	}
 	r.Outcome, r.Code = c.outcomeAndCode()
 	if c.Err != nil && c.Err.Outcome != Applied {
-		r.Index = 0 // no entry is known to have executed this call, so the index is another request's
+		// No log entry is known to have executed this call, so the event must not name one: the index in
+		// the result is another request's.
+		r.Index = 0
 	}
 	hub.Tell(r)
 }

@@ -53,8 +53,8 @@ func (c *Call) unknownOutcome(detail string, byID bool) *Error {
 // after it has recovered from the panic.
 func (c *Call) PanicError() *Error {
 	if c.submitted {
-		// Do not advise a retry by request ID. The node may already have delivered the result, and in
-		// that case does not keep it for such a retry.
+		// Do not advise a retry with the request ID as the idempotency key. The node may have delivered
+		// the result before the panic, and it does not store a delivered result for such a retry.
 		return c.unknownOutcome("The server hit a bug after it submitted the request to the log.", false)
 	}
 	return NewError(CodeInternal, "The server hit a bug before it submitted the request to the log.")
@@ -149,8 +149,8 @@ func (c *Call) sessionError(code api.Code) *Error {
 }
 
 // missingSession returns the error for a keepalive, close or fence request whose session does not
-// exist, and nil for other operations. The outcome is not_applied. (For a write within an expired
-// session it is unknown, because an earlier attempt may have been applied.)
+// exist, and nil for other operations. The error's outcome is not_applied. A write in an expired
+// session gets the outcome unknown instead, because an earlier attempt may have been applied.
 func (c *Call) missingSession() *Error {
 	var detail string
 	switch c.Operation {

@@ -15,11 +15,11 @@ import (
 // effect a second time. The node cannot determine the age of a request, so it refuses all writes
 // with an idempotency key for a short time after such a pause.
 //
-// A pause counts as long if it exceeds half the retention: 300 s with the default retention of 600
-// s. The other half of the retention covers the time that a copy needs to reach the node, and then
+// A pause counts as long if it exceeds half the retention, which is 300 s by default. The other
+// half of the retention covers the time that a copy of a request needs to reach the node, and then
 // the log.
 //
-// A copy can still outlive its key and take effect again in these cases:
+// A delayed copy of a request can still outlive its key, and take effect again, in these cases:
 //   - The client, a proxy or the network has held it for more than half the retention.
 //   - It waited at a node whose clock stood still, as in a suspended machine.
 //   - The node reads it only after the period of refusals has ended, for example because it is
@@ -38,10 +38,12 @@ const (
 // pauseDetector detects long pauses of the process by the gaps between calls of Tick. Its times are
 // in nanoseconds since started.
 type pauseDetector struct {
-	started     time.Time
-	longPause   atomic.Int64 // a gap above this is a long pause; 0 before the first Tick
-	tickedAt    atomic.Int64
-	refusalsEnd atomic.Int64 // the end of the refusals after the last long pause, or 0
+	started   time.Time
+	longPause atomic.Int64 // a gap above this is a long pause; 0 before the first Tick
+	tickedAt  atomic.Int64
+	// refusalsEnd is when the node accepts writes with an idempotency key again, after the last long
+	// pause. It is 0 if there has been no such pause.
+	refusalsEnd atomic.Int64
 }
 
 // Tick records that the process is running. Call it several times a second, with the cluster's
@@ -73,7 +75,8 @@ func (c *Call) checkPause() *Error {
 		return nil
 	}
 	p := &c.gateway.pauses
-	// The call may run before the first Tick after the pause.
+	// A call can get here after a pause but before the next Tick has noticed it, so check the time
+	// since the last Tick as well.
 	isBeforeTick := p.endsLongPause(int64(time.Since(p.started)))
 	if !isBeforeTick && int64(c.arrivedAt.Sub(p.started)) >= p.refusalsEnd.Load() {
 		return nil

@@ -29,9 +29,9 @@ var Trusted = Principal{Role: operation.Admin}
 func (c *Call) Principal() Principal { return c.caller.Principal }
 
 // Authorize checks that the principal has the role that op requires, and may use every name in
-// encoded, which is a command or query. It returns encoded with any listing of names narrowed to
-// the principal's prefix. Call.Do runs this check for each call. A protocol that packs several
-// commands into one call uses Authorize to refuse them one by one.
+// encoded, which is a command or query. It returns encoded; if that lists names, the listing is
+// first narrowed to the principal's prefix. Call.Do runs this check for each call. A protocol that
+// packs several commands into one call uses Authorize to refuse them one by one.
 func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte, *Error) {
 	if e := p.CheckRole(op.RequiredRole()); e != nil || p.Prefix == "" || op.Names == nil {
 		return encoded, e
@@ -48,7 +48,8 @@ func (p *Principal) Authorize(op *operation.Description, encoded []byte) ([]byte
 }
 
 func (c *Call) authorize() (e *Error) {
-	// The role may have been lowered since the protocol packed the parts.
+	// Check the role for each command that the call packs, because the caller's role may have been
+	// lowered since the protocol packed them.
 	for _, part := range c.protocol.Parts {
 		if needs := part.RequiredRole(); !c.caller.Principal.Role.Includes(needs) {
 			return c.caller.Principal.CheckRole(needs)
@@ -94,8 +95,8 @@ func (c *Call) checkRole() *Error {
 	return c.caller.Principal.CheckRole(c.Operation.RequiredRole())
 }
 
-// CheckRole returns an error unless the principal's role includes the role needs, and its token has
-// not been revoked. Every principal passes if needs is operation.Anyone.
+// CheckRole returns an error if the principal's role does not include the required role, needs, or
+// if its token has been revoked. Every principal passes if needs is operation.Anyone.
 func (p *Principal) CheckRole(needs operation.Role) *Error {
 	switch {
 	case needs == operation.Anyone:

@@ -26,7 +26,8 @@ type ProtocolOptions struct {
 	// budget's queue makes progress. Otherwise the call waits for half of its remaining time.
 	QueuesForMemory bool
 
-	// PutsBack marks a write that returns an undelivered item to the store; see node.Attempt.
+	// PutsBack marks a write that puts a popped item back into the store, because the item did not
+	// reach its client; see node.Attempt.
 	PutsBack bool
 	// LateResult receives the result of a write after Do has reported an unknown outcome. It runs in
 	// the node's event loop, and must not block.
@@ -35,9 +36,9 @@ type ProtocolOptions struct {
 	// ClientGaveUp reports whether the client of a long request has stopped waiting for the reply.
 	// Such a client may have resent the request, so the gateway makes no further attempt.
 	ClientGaveUp func(waited time.Duration) bool
-	// WithdrawAfter, if not 0, lets the context of Do cancel the call of a network client. A blocking
-	// write that has not yet slept in the wait queue is cancelled only if the write is older than
-	// this duration.
+	// WithdrawAfter, if not 0, lets the context of Do cancel a network client's call, even a write
+	// that is already on its way to the log. For a blocking write, that applies only once the write
+	// has slept in the wait queue, or is older than WithdrawAfter (see api.Wait.GraceMs).
 	WithdrawAfter time.Duration
 
 	// OutageTolerance is the minimum time for which a blocked call keeps waiting at a node that has

@@ -44,14 +44,17 @@ func foreignRequest() *Error {
 			"made without a token, use an admin token.")
 }
 
-// scopeOf returns the scope in which the call acts on a request ID.
+// scopeOf returns the scope in which the call looks up, fences or frees the request id. That is the
+// name of the caller's token, or "" for the requests that were made without a token.
 func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
 	p := &c.caller.Principal
 	switch {
 	case p.Name == "":
 		return "", nil
 	case id.Node != 0 && !c.gateway.HasVersion(api.OwnersSince):
-		// The log does not record who owns such an ID yet, and older members cannot decode its scope.
+		// A node has assigned this request ID. Below cluster version api.OwnersSince, the log does not
+		// record which token name owns a node-assigned ID, and older members cannot decode one that has a
+		// scope.
 		if p.Role == operation.Admin {
 			return "", nil
 		}
@@ -68,9 +71,9 @@ func (c *Call) scopeOf(ctx context.Context, id api.RequestID) (string, *Error) {
 	return p.Name, nil
 }
 
-// scopeForAdmin returns the scope in which an admin's call acts on a request ID. The ID may refer
-// to the admin's own request, or to an unscoped request with the same ID. The admin's own is
-// preferred.
+// scopeForAdmin is scopeOf for a caller with the role admin. The request ID may refer to the
+// admin's own request, or to a request with the same ID that was made without a token. The admin's
+// own request is preferred.
 func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (string, *Error) {
 	id := unscoped
 	id.Scope = c.caller.Principal.Name
@@ -80,19 +83,22 @@ func (c *Call) scopeForAdmin(ctx context.Context, unscoped api.RequestID) (strin
 	}
 	other, e := c.peek(ctx, unscoped)
 	if e == nil && other == api.FateAbsent && own != api.FateForeign && c.Operation == FenceRequest {
-		// The admin may mean either request, and both may still arrive, so fence both.
+		// The ID may refer to the admin's own request or to one made without a token. Both may still
+		// arrive, so fence the tokenless one here, in addition to the call's own fence.
 		other, e = c.fenceOther(ctx, unscoped)
 	}
 	if e == nil && other == api.FateForgotten && own == api.FateAbsent && c.Operation == FenceRequest {
-		// The reply will describe the unscoped request, but the admin's own request may still arrive, so
-		// fence it too.
+		// The call will fence and report on the request that was made without a token. The admin's own
+		// request with this ID may still arrive, so fence that too.
 		if own, e = c.fenceOther(ctx, id); e != nil || hasArrived(own) {
 			return id.Scope, e
 		}
 	}
 	switch {
 	case e != nil || other == api.FateForeign:
-	case hasArrived(other), other == api.FateForgotten, // a forgotten write may have been applied
+	// Choose the request that was made without a token. FateForgotten counts as well, because a write
+	// whose outcome is no longer stored may have been applied.
+	case hasArrived(other), other == api.FateForgotten,
 		own == api.FateForeign, own == api.FateForgotten,
 		own == api.FateAbsent && c.Operation.Read && id.Session == 0:
 		return "", nil
@@ -136,9 +142,10 @@ func (c *Call) fenceOther(ctx context.Context, id api.RequestID) (api.FateState,
 	return 0, c.writeError(&r)
 }
 
-// adoptUnscoped makes the call unscoped if it is the retry of a write that was made without a
-// token. From cluster version api.OwnersSince on, the state machine recognizes such a retry itself.
-// Before that it must not, because older members would execute the write again, and diverge.
+// adoptUnscoped removes the call's scope (its token's name) if the call retries a write that was
+// made without a token. From cluster version api.OwnersSince on, the state machine recognizes such
+// a retry itself. At lower versions the gateway has to do it: if the state machine did, members
+// with an older release would still execute the write again, and their state would diverge.
 func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 	id := api.Identity{Key: c.identity.Key}
 	if id.Key == "" || c.identity.Scope == "" || c.Operation.Read ||
@@ -148,8 +155,9 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 	if state, e := c.peek(ctx, id.RequestID()); e != nil || state != api.FateApplied {
 		return e
 	}
-	// Only the state machine can compare this command with the earlier one, so submit the write
-	// without a scope. The result is the stored reply, or key_reused if the commands differ.
+	// A write without a token has used the same idempotency key. Only the state machine can tell
+	// whether it had the same command, so submit this write without a scope. The result is the stored
+	// reply, or key_reused if the commands differ.
 	switch r := c.submitUnscoped(ctx, api.Request{
 		Identity: id, Kind: c.Operation.RequestKind, Command: c.Encoded,
 	}); {
@@ -162,7 +170,8 @@ func (c *Call) adoptUnscoped(ctx context.Context) *Error {
 }
 
 // submitUnscoped submits r, an auxiliary write that precedes the call's own request, and returns
-// its result. It does not add the caller's scope to r. The call's deadline applies.
+// its result. It does not add the name of the caller's token to r as a scope. The call's deadline
+// applies.
 func (c *Call) submitUnscoped(ctx context.Context, r api.Request) api.Result {
 	a := node.NewWrite(r, c.remainingMs())
 	defer a.Release()

@@ -51,15 +51,16 @@ func (c *Call) AcceptInput(ctx context.Context, input []byte) *Error {
 	return c.SetInput(input)
 }
 
-// AcceptEncoded is like AcceptInput, for an operation whose JSON input is its command in base64, or
-// a list of such commands. It takes the encoded command or list itself, which must not change until
-// Do returns. The call gets no Result.JSON.
+// AcceptEncoded is like AcceptInput, but skips JSON. It is for an operation whose JSON input would
+// only be a command in base64, or a list of such commands. command is that command or list in the
+// log's encoding, and must not change until Do returns. The call gets no Result.JSON.
 func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
 	subject, size := "The command", uint64(len(command))
 	if c.Operation.RequestKind == api.CommandList {
 		subject, size = "The batch", 0
 		for item := range api.ListItems(command) {
-			size += max(1, uint64(len(item))) // so that the number of empty commands is bounded too
+			// An empty command counts as one byte, so that the size limit also bounds their number.
+			size += max(1, uint64(len(item)))
 		}
 	}
 	if limit, ok := c.gateway.BodyLimit(Command, size); !ok {
@@ -73,7 +74,7 @@ func (c *Call) AcceptEncoded(ctx context.Context, command []byte) *Error {
 }
 
 // inputTooLarge returns the error for an oversized input from a caller in this process. Such a
-// caller sends no request body, so the message names subject instead.
+// caller sends no request body, so the message calls the input subject, such as "The command".
 func (c *Call) inputTooLarge(subject string, size, limit uint64) *Error {
 	e := c.gateway.tooLarge("%s has %d bytes; the setting max_value_bytes allows %d.", subject, size,
 		limit)

@@ -13,19 +13,22 @@ import (
 )
 
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
-// a full disk. The node checks heap and disk. The gateway checks the quota, except for writes with
-// operation.Description.Judged. Those writes enter the log, and the store decides whether to refuse
-// them: by their effect or, before cluster version api.JudgedSince, by their kind.
+// a full disk. The node checks heap and disk, and the gateway checks the quota. The exception is a
+// write with operation.Description.Judged, which enters the log even at the quota. The store then
+// decides whether to refuse it, by its effect on the data or, before cluster version
+// api.JudgedSince, by the kind of command.
 //
-// Duplicates are normally detected when a write is applied from the log. For a write that is
-// refused before the log, the gateway reads the deduplication table instead. If that read fails,
-// the write gets the read's error rather than no_space, because clients take no_space as final, and
-// the write may be the retry of an applied write.
+// The retry of an applied write must get its stored result, even if there is no space. Such
+// duplicates are normally detected when the log is applied, so for a write that is refused before
+// the log, the gateway reads the deduplication table itself. If that read fails, the write gets the
+// read's error rather than no_space, which clients take as final.
 
-// checkQuota returns the error for a call for which refusedAtQuota is true. It returns nil if the
-// call may proceed after all, because it is a duplicate or the data is no longer at the quota.
+// checkQuota returns the error for a write that adds data while the node is at its quota (see
+// refusedAtQuota). It returns nil if the write may proceed after all, because it is a duplicate or
+// the data is no longer at the quota.
 func (c *Call) checkQuota(ctx context.Context) *Error {
-	// The read also brings this node up to date: an acknowledged write may have freed space.
+	// The lookup is a linearizable read, so it also brings this node up to date. That may end the
+	// refusal, because a write that the node had not applied yet may have freed space.
 	a := c.lookUpDuplicate(ctx)
 	defer a.Release()
 	switch _, found := duplicateResult(a); {

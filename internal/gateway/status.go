@@ -105,7 +105,9 @@ func (g *Gateway) complete(s *api.Status) {
 func warnOfRequestLimits(s *api.Status) {
 	share := QuotaShare{"a sixteenth", shares.Request}
 	setting, bytes := "max-script-bytes", s.Settings.MaxScriptBytes
-	if bytes <= api.DefaultScriptBytes { // the default is never lower, even with little memory
+	// Check max-script-bytes only if it is above api.DefaultScriptBytes, because the default is never
+	// lower than that, even on a node with little memory. Otherwise check max-value-bytes.
+	if bytes <= api.DefaultScriptBytes {
 		setting, bytes = "max-value-bytes", s.Settings.MaxValueBytes
 	}
 	if share.Exceeded(bytes, s.MemoryBytes) {

@@ -16,7 +16,7 @@ import (
 type Explanation struct {
 	Code     api.Code
 	Statuses []int     // HTTP statuses, the usual one first; empty if no node sends the error
-	Title    string    // a few words
+	Title    string    // the kind of error, in a few words
 	Outcomes []Outcome // the possible outcomes of the request, the usual one first
 	Cause    string
 	Effect   string // what happened to the request
@@ -101,8 +101,8 @@ func (e Explanation) Markdown() string {
 		"* **What to do.** " + e.Next + "\n"
 }
 
-// Brief returns the row as a section of docs/reference/errors.md. It omits the usual outcome and
-// effects, which the introduction of that page describes.
+// Brief returns the row as a section of docs/reference/errors.md. It omits the outcome not_applied
+// and the effects NoEffect and FinalResult, because the introduction of that page describes them.
 func (e Explanation) Brief() string {
 	head := "Status " + e.FormatStatuses(" or ")
 	if len(e.Statuses) == 0 {

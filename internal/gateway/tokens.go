@@ -9,7 +9,7 @@ import (
 // tokenTable holds the tokens that a node accepts. It never changes: SetTokens replaces it.
 type tokenTable struct {
 	known    map[auth.Hash]credential
-	required bool   // false: a caller without a known token is Trusted
+	required bool   // if false, a caller without a known token gets the principal Trusted
 	version  uint64 // counts the calls of SetTokens
 	digest   string // "" before the first SetTokens
 }

@@ -62,7 +62,9 @@ func (c *Call) catchUpTo(ctx context.Context, version uint64) *Error {
 	if c.gateway.HasVersion(version) {
 		return nil
 	}
-	o := api.ReadOptions{Kind: api.DuplicateQuery} // finds nothing, in any state machine
+	// The read's result is not needed. An empty DuplicateQuery works with any state machine, and finds
+	// nothing.
+	o := api.ReadOptions{Kind: api.DuplicateQuery}
 	if r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), nil, o); r.Code != "" {
 		return c.readError(r.Code, o)
 	}
@@ -77,7 +79,8 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	if version <= g.clusterVersion.Load() {
 		return nil
 	}
-	// Leave a fifth of the call's time for catchUpTo, or for the call itself.
+	// Wait for at most four fifths of the call's remaining time. The rest is for catchUpTo, or for the
+	// call itself.
 	wait := min(g.config.VersionTimeout, time.Until(c.deadline)/5*4)
 	short, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -86,7 +89,9 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 		return c.Refusal(api.CodeQuarantined)
 	}
 	awaited := version
-	if c.Operation.Pipelined { // during an upgrade, each command of a pipeline would wait in turn
+	// A pipelined command waits only for the version that introduced the Redis protocol. Otherwise,
+	// during an upgrade, the commands of a pipeline would each wait, one after another.
+	if c.Operation.Pipelined {
 		awaited = min(version, api.RedisSince)
 	}
 	if len(s.HeldBy) > 0 {
@@ -120,7 +125,7 @@ func (c *Call) awaitVersion(ctx context.Context, version uint64) *Error {
 	}
 	code := api.CodeNeedsUpgrade
 	if version < api.JobsSince {
-		code = CodeNotFound // the code that earlier releases return
+		code = CodeNotFound // earlier releases return not_found for these operations
 	}
 	return Errorf(code, "%s is not available until every member runs a release that "+
 		"supports it.", feature)

@@ -15,9 +15,9 @@ import (
 // MaxWait is the longest time for which a call may block (Call.Wait).
 const MaxWait = 24 * time.Hour
 
-// lastAttemptMargin applies to a service's blocking write: with less time than this left
-// before its deadline, the write is no longer proposed to the log. Otherwise the longest waiter,
-// which is often about to time out, could dequeue an item and never receive the reply.
+// lastAttemptMargin is the time that a service's blocking write must have left before its deadline
+// to be proposed to the log. Without this margin, the write that has waited longest, which is often
+// about to time out, could dequeue an item whose reply never reaches the client.
 const lastAttemptMargin = 200 * time.Millisecond
 
 // blocks reports whether the call may wait until its operation is ready.
@@ -53,9 +53,10 @@ func (c *Call) wait(ctx context.Context) {
 	}
 }
 
-// chargeAwaitedNames charges the connection for the memory of the names on which a call of the
-// store waits. The request body's memory claim does not cover the names, because waiting releases
-// that claim. The Redis protocol accounts for this memory itself.
+// chargeAwaitedNames counts the names that a blocking pop or reserve waits on against the memory of
+// its connection. The memory reserved for the request body cannot cover them, because it is
+// released during the wait. Redis commands are skipped, because that protocol accounts for this
+// memory itself.
 func (c *Call) chargeAwaitedNames() {
 	const waitQueueBytes = 256 // the memory that one name takes in the wait queue
 	if conn, op := c.caller.Conn, c.Operation; conn != nil && op.Probe != nil && !op.Pipelined {
@@ -72,8 +73,8 @@ func (c *Call) waitForValue(ctx context.Context) {
 	until := time.Now().Add(c.Wait)
 	a := c.blockOnNames(ctx, until)
 	for c.needsEscalation(a) {
-		// A value was ready, so escalate without blocking. If another caller has taken the value
-		// meanwhile, go back to waiting.
+		// A value was ready, but the attempt exceeded a limit. Resubmit it with higher limits, and
+		// without blocking. If another caller has taken the value meanwhile, go back to waiting.
 		a.Request.Try = true
 		c.escalate(ctx, a)
 		if a.Result.Code != api.CodeMustWait {
@@ -123,9 +124,9 @@ func (c *Call) waitForStreamEntries(ctx context.Context) {
 	}
 }
 
-// blockOnNames submits an attempt that blocks on the call's names until the given time, and then
-// restarts the call's timeout. It returns the finished attempt, which does not block if it is
-// resubmitted. The caller must release the attempt.
+// blockOnNames submits an attempt that blocks until one of the call's stacks or keys is ready, or
+// until the given time. When the attempt has finished, blockOnNames restarts the call's timeout and
+// returns the attempt, which does not block if it is resubmitted. The caller must release it.
 func (c *Call) blockOnNames(ctx context.Context, until time.Time) *node.Attempt {
 	c.claim().Release()
 	a := c.newAttempt()
@@ -190,9 +191,9 @@ func (c *Call) probe(ctx context.Context) {
 	}
 }
 
-// isHeldBack reports whether a reserve cannot take the values that its probe has found, because its
-// queue is paused or at a limit. Without this check, each poll of a waiting worker would end with a
-// write that takes nothing.
+// isHeldBack reports whether a reserve cannot take the jobs that are in its queue, because the
+// queue is paused or at a limit. Without this check, each of a worker's waits on such a queue would
+// end with a write that takes nothing.
 func (c *Call) isHeldBack(ctx context.Context) bool {
 	if !c.Operation.Pausable {
 		return false
@@ -270,8 +271,8 @@ func (c *Call) waitToRead(ctx context.Context) {
 		c.escalate(ctx, a)
 		c.resolve(a)
 		a.Release()
-		// The read was ready when its wait ended, but it may have run later, on a changed state: after
-		// a retry with a higher reply limit, or at the leader. If it is no longer ready, wait again.
+		// The state may have changed between the end of the wait and the read, if the read was retried
+		// with a higher reply limit, or ran at the leader. If the read is no longer ready, wait again.
 		if c.Err == nil || c.Err.Refused || c.Err.Code != CodeNotReady {
 			return
 		}

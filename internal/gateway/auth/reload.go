@@ -30,8 +30,8 @@ type Source[T any] struct {
 	Read func(path string) ([]byte, error)
 	// Parse gets the files' contents in the order of Paths. Its error should name the file.
 	Parse func(contents [][]byte) (T, error)
-	// While the files cannot be read or parsed, Warnings holds a warning whose kind is the field
-	// Invalid.
+	// Warnings receives a warning while the files cannot be read or parsed. Invalid is the kind of
+	// that warning.
 	Warnings *warning.Board
 	Invalid  warning.Kind
 }
@@ -42,7 +42,7 @@ type Reloader[T any] struct {
 	source Source[T]
 	value  atomic.Pointer[T]
 
-	// Owned by the caller of Reload.
+	// Only the goroutine that calls Reload may use the following fields.
 	last    reading
 	pending bool // last has not been parsed yet
 	invalid bool // last could not be read or parsed
@@ -70,9 +70,10 @@ func Load[T any](source Source[T]) (*Reloader[T], error) {
 // Value returns the last valid value. It is safe for concurrent use.
 func (r *Reloader[T]) Value() T { return *r.value.Load() }
 
-// Reload reads the files, and reports whether it has accepted a change. It does so once two
-// consecutive calls have read the same contents, because an editor empties a file for a moment. If
-// the files are unreadable or invalid, it raises a warning and keeps the former value.
+// Reload reads the files, and reports whether it has accepted a change. It accepts a change only
+// when two consecutive calls have read the same contents, because an editor may empty a file for a
+// moment while it saves. If the files are unreadable or invalid, Reload raises a warning and keeps
+// the former value.
 func (r *Reloader[T]) Reload() (changed bool) {
 	now := r.read()
 	if now.failure != r.last.failure || !slices.EqualFunc(now.contents, r.last.contents, bytes.Equal) {

@@ -22,7 +22,9 @@ const MaxNameBytes = 255
 
 // Grant is what a token allows.
 type Grant struct {
-	Name   string // owns the idempotency keys, sessions and request IDs of the token's requests
+	// Name is the token's name. The idempotency keys, sessions and request IDs of the token's requests
+	// belong to this name.
+	Name   string
 	Role   operation.Role
 	Prefix string // if not empty, only object names that start with it may be used
 }
@@ -119,7 +121,7 @@ func ParseTokens(content []byte) (Tokens, error) {
 }
 
 // isSeparator reports whether r separates the fields of a line. The byte order mark counts as a
-// separator, because concatenated files have one between their lines.
+// separator, because it can appear at the start of a line if files were concatenated.
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
 
 func parseFields(fields []string) (hash Hash, grant Grant, err error) {

@@ -30,11 +30,12 @@ type TokensFile struct {
 type tokensContent struct {
 	tokens Tokens
 	// mayBeCut is set if the file does not end with a newline. Its last line may then be only partly
-	// written, and lack the token's prefix.
+	// written, and lack the PREFIX field that restricts its token.
 	mayBeCut bool
 }
 
-// delayedChange is a change to a token that is in the file, but has not taken effect yet.
+// delayedChange is an edit of a token's line that has been read from the file, but has not taken
+// effect yet.
 type delayedChange struct {
 	grant Grant // the token's grant in the file; zero if the token is missing
 	since time.Time
@@ -50,7 +51,7 @@ func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (*To
 			if err != nil {
 				return tokensContent{}, fmt.Errorf("invalid tokens file %s: %w", path, err)
 			}
-			text := bytes.TrimRight(contents[0], "\x00") // of UTF-16
+			text := bytes.TrimRight(contents[0], "\x00") // in UTF-16LE, a zero byte follows the newline
 			return tokensContent{tokens, !bytes.HasSuffix(text, []byte("\n"))}, nil
 		},
 	})

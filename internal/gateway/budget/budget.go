@@ -22,7 +22,7 @@ type Budget struct {
 
 	mu      sync.Mutex
 	used    int64
-	queue   []*waiter // ascending by ticket
+	queue   []*waiter // the waiting claims, sorted by Claim.ticket: oldest first
 	parked  int64     // the part of used that waiting claims hold
 	large   int       // the number of large claims (see countLarge) that are not waiting
 	tickets uint64
@@ -61,8 +61,8 @@ type Claim struct {
 	ticket uint64
 }
 
-// Wait grows the claim to total bytes, and waits until they are free. If ctx ends first, it returns
-// ctx's error and the claim is unchanged.
+// Wait grows the claim to total bytes, blocking until the budget has room. If ctx ends first, it
+// returns ctx's error and the claim is unchanged.
 func (c *Claim) Wait(ctx context.Context, total int64) error {
 	if total <= c.bytes {
 		return nil

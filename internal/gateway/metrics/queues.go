@@ -19,7 +19,9 @@ type Queue struct {
 	IsGroup bool
 
 	Waiting, Reserved, Delayed, Dead uint64
-	RedisOnly                        bool // of the item counts, only Waiting applies
+	// RedisOnly is true if only Redis commands have used the list. Reserved, Delayed and Dead are then
+	// unknown, and are not exported.
+	RedisOnly bool
 
 	OldestMs uint64
 	HasAge   bool

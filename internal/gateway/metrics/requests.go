@@ -68,8 +68,8 @@ func (m *Metrics) ObserveRequest(operation, outcome, code string, d time.Duratio
 	s.sumMicros.Add(uint64(count) * uint64(d.Round(time.Microsecond).Microseconds()))
 }
 
-// DeclareRequest creates the series of an operation's successful requests with the value 0, so that
-// rate() also counts the first ones.
+// DeclareRequest creates the series for an operation's successful requests in advance, with the
+// value 0. Otherwise Prometheus's rate() would miss the first requests.
 func (m *Metrics) DeclareRequest(operation, outcome string) {
 	m.requests.lookUp(requestLabels{operation: operation, outcome: outcome})
 }

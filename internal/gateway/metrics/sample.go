@@ -18,13 +18,18 @@ type Sample struct {
 	DiskFreeBytes int64 // negative if it is unknown
 	Connections   int
 
-	// Counted since the node started.
+	// These counters start at 0 when the node starts.
 	LeaderChanges, Repairs, PlainRequests uint64
 	AuthFailures                          map[string]map[string]uint64 // by protocol and reason
-	Undelivered                           map[string]uint64            // popped items, by outcome
-	LimitRefusals                         map[string]uint64            // Redis commands, by limit
+	// Undelivered counts the popped items that reached no Redis client, by whether they were returned
+	// or dropped.
+	Undelivered map[string]uint64
+	// LimitRefusals counts the refused Redis commands, by the limit that they exceeded.
+	LimitRefusals map[string]uint64
 
-	WaitingReturns uint64 // undelivered items that the node has yet to put back
+	// WaitingReturns is the number of popped items that reached no client, and that the node has yet
+	// to put back.
+	WaitingReturns uint64
 
 	BacksUp    bool      // the node backs up continuously
 	LastBackup time.Time // zero before the first success
@@ -36,7 +41,8 @@ type Sample struct {
 // sampler collects the metrics that are read at each scrape.
 type sampler func() Sample
 
-// Describe sends nothing, which makes the collector unchecked: the set of its metrics varies.
+// Describe sends no descriptions, because the set of metrics varies between scrapes. Prometheus
+// then treats the collector as unchecked.
 func (sampler) Describe(chan<- *prometheus.Desc) {}
 
 func (sample sampler) Collect(metrics chan<- prometheus.Metric) {
@@ -188,7 +194,7 @@ func (out output) send(
 	}
 	desc := prometheus.NewDesc(prefix+name, help, nil, fixed)
 	metric, err := prometheus.NewConstMetric(desc, kind, value)
-	if err != nil { // a service's version is not valid UTF-8
+	if err != nil { // this happens if a service's version, a label value, is not UTF-8
 		metric = prometheus.NewInvalidMetric(desc, err)
 	}
 	out <- metric

@@ -93,7 +93,8 @@ func issue(ca *tls.Certificate, node uint64, hosts []string, now time.Time) (
 		return nil, err
 	}
 	chain := [][]byte{der}
-	if ca.Leaf.CheckSignatureFrom(ca.Leaf) != nil { // an intermediate CA, which clients may lack
+	// A CA that is not self-signed is an intermediate CA. Clients may lack it, so include it.
+	if ca.Leaf.CheckSignatureFrom(ca.Leaf) != nil {
 		chain = append(chain, ca.Leaf.Raw)
 	}
 	return &tls.Certificate{Certificate: chain, PrivateKey: key, Leaf: leaf}, nil

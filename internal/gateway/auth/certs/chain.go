@@ -56,7 +56,7 @@ func (id *identity) chain(trusted *authorities, now time.Time) chain {
 	return chain{leaf}.extend(issuers, now)
 }
 
-// maxChainLength bounds the search for issuers, which may sign each other.
+// maxChainLength bounds the search for a certificate's issuers, because CAs may sign each other.
 const maxChainLength = 6
 
 // extend returns the best chain that continues c with some of the issuers.
@@ -132,7 +132,7 @@ func (c chain) checkExpiring(now time.Time) error {
 }
 
 func isExpiring(cert *x509.Certificate, now time.Time) bool {
-	// In seconds, because a life until the year 9999 overflows a time.Duration.
+	// Compute in seconds, because a validity until the year 9999 would overflow a time.Duration.
 	life, left := cert.NotAfter.Unix()-cert.NotBefore.Unix(), cert.NotAfter.Unix()-now.Unix()
 	return left >= 0 && left <= life/10
 }
@@ -174,7 +174,9 @@ func (id *identity) httpChain(peerCAs *authorities, now time.Time) chain {
 	c := id.chain(peerCAs, now)
 	for length := 2; length < len(c) && id.path != ""; length++ {
 		if verify(c[:length].certificates(), x509.VerifyOptions{CurrentTime: now}) == nil {
-			return c[:length] // the rest is a cross-certificate of a CA that the system trusts
+			// The system already trusts this part of the chain. The rest only cross-signs a CA that the
+			// system trusts, so leave it out.
+			return c[:length]
 		}
 	}
 	return c
@@ -187,8 +189,8 @@ func (c chain) certificates() (all []*x509.Certificate) {
 	return all
 }
 
-// longestLived returns the CA that expires last, preferring CAs that are valid now, as a chain of
-// length one. The CA file may also hold expired CAs.
+// longestLived returns the CA that expires last, as a chain of length one. It prefers the CAs that
+// are valid now, because the file may hold others too.
 func (a *authorities) longestLived(now time.Time) (best chain) {
 	for _, ca := range a.list {
 		c := chain{{ca, "the CA certificate in " + a.path, true}}

@@ -120,8 +120,8 @@ func (f *followedFile[T]) current() T {
 	return f.value
 }
 
-// offer returns a callback that sends a certificate even if the server names other CAs. The
-// server's error then shows that the CA is wrong, and not that the certificate is missing.
+// offer returns a TLS callback that sends the client certificate even if its CA is not among those
+// that the server asks for. The server then reports a wrong CA, instead of a missing certificate.
 func offer(
 	cert func() *tls.Certificate,
 ) func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Any CA in the clients' CA file may be the CA that signs their certificates, or may be left over
-// from a rotation. The node cannot distinguish the two cases, so the expiry of a single CA is never
-// an urgent warning. It also has its own metric, separate from the metric on which the alert
-// DrystoneCertificateExpiring fires.
+// A CA in the file of --client-ca may still sign the clients' certificates, or may be left over
+// from a rotation. The node cannot distinguish the two cases, so the expiry of a single client CA
+// is never an urgent warning. That expiry also has a separate metric, so that it does not fire the
+// alert DrystoneCertificateExpiring.
 
 // current returns the CAs of the file, sorted by expiry. It omits a CA if the file has another
 // certificate with the same subject that is valid now and expires later.
@@ -47,7 +47,7 @@ func (a *authorities) checkExpiring(now time.Time) error {
 		}
 	}
 	if a.longestLived(now).checkDates(now) != nil {
-		return nil // the whole file is unusable, which has its own warning
+		return nil // no CA in the file is valid, and review warns of that separately
 	}
 	for _, ca := range all {
 		isSuccessor := func(other *x509.Certificate) bool {

@@ -49,9 +49,10 @@ type Config struct {
 // Keyring holds a node's current certificates and trusted CAs. It is safe for concurrent use.
 type Keyring struct {
 	config  Config
-	reloads []func() // one for each Reloader
+	reloads []func() // each function reloads the files of one auth.Reloader
 
-	// Each is nil if the node does not use such a file.
+	// Each Reloader is nil if the node does not use its file. signer holds the CA with which the node
+	// signs its own certificate.
 	signer, http, peer *auth.Reloader[*identity]
 	peerCA, clientCA   *auth.Reloader[*authorities]
 
@@ -63,7 +64,9 @@ type Keyring struct {
 
 	inForce     atomic.Pointer[selection]
 	peerChanges atomic.Uint64
-	sharedChain atomic.Pointer[[]*x509.Certificate] // see noteSharedChain
+	// sharedChain is the last chain, presented by a caller, that led through a client CA to a CA of
+	// the peers; see noteSharedChain.
+	sharedChain atomic.Pointer[[]*x509.Certificate]
 }
 
 // signed holds the certificate that the node has signed for itself, with the CA and the hosts from

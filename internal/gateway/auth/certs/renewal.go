@@ -33,7 +33,9 @@ func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool
 	if problem == nil && canKeep && k.http != nil {
 		problem = former.checkAnyName(chosen, k.hosts())
 	}
-	sharesRefusal := k.http == nil && k.peer == nil && peersRefuse // one certificate for both ports
+	// Without certificate files, both ports use the certificate that the node signs. If peers refuse
+	// the new one, the HTTP port keeps the former one too.
+	sharesRefusal := k.http == nil && k.peer == nil && peersRefuse
 	switch {
 	case canKeep && (problem != nil || sharesRefusal):
 		chosen = former
@@ -43,7 +45,9 @@ func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool
 			"clients that trust only the root would refuse it. The node sends the former chain with "+
 			"it, but cannot do so after a restart: add the chain to the file first", chosen.path)
 	}
-	if chosen != next.http && chosen != former { // k.report's advice does not fit a borrowed chain
+	// The node presents the new certificate with the former chain. k.report's advice does not fit that
+	// case, so set the warnings directly.
+	if chosen != next.http && chosen != former {
 		k.warn(warning.CertificateNotReplaced, "http", problem)
 		k.warn(warning.CertificateUnusable, "http", nil)
 	} else {
@@ -73,9 +77,10 @@ func (c chain) checkHTTP(now time.Time) error {
 	return cmp.Or(c.checkDates(now), c.checkUsage(x509.ExtKeyUsageServerAuth, "serverAuth"))
 }
 
-// upTo cuts the chain off before a new certificate, such as a cross-certificate, for the CA at
-// which the chain of baseline ends. Clients that accept baseline already trust that CA, so they do
-// not need the new certificate. If baseline is nil, upTo returns the whole chain.
+// upTo returns the part of the chain that existing clients need. They accept the certificate
+// baseline, so they already trust the CA at which its chain ends. If c adds a certificate for that
+// same CA, such as a cross-certificate, upTo cuts c off before it. If baseline is nil, upTo returns
+// the whole chain.
 func (c chain) upTo(baseline *identity, now time.Time) chain {
 	if baseline == nil {
 		return c
@@ -90,8 +95,8 @@ func (c chain) upTo(baseline *identity, now time.Time) chain {
 	return c
 }
 
-// top returns the last certificate of the chain that can be built from the certificate's file
-// alone. Clients must already have its issuer.
+// top follows the issuers of the certificate as far as its own file has them, and returns the last
+// certificate that it reaches. Clients must already have the issuer of that last certificate.
 func (id *identity) top(now time.Time) *x509.Certificate {
 	c := id.chain(nil, now)
 	return c[len(c)-1].Certificate
@@ -107,8 +112,9 @@ func haveSameIssuer(a, b *x509.Certificate) bool {
 		(lacksID || bytes.Equal(a.AuthorityKeyId, b.AuthorityKeyId))
 }
 
-// checkAnyName returns an error if id is valid for at least one of hosts, the node's names, and
-// next is valid for none. The node answers to no other name, so no client could use next.
+// checkAnyName returns an error if the new certificate, next, is valid for none of the node's host
+// names, although id is valid for at least one. The node answers only to the names in hosts, so no
+// client could use next.
 func (id *identity) checkAnyName(next *identity, hosts []string) error {
 	if slices.ContainsFunc(hosts, id.hasName) && !slices.ContainsFunc(hosts, next.hasName) {
 		return fmt.Errorf("the certificate in %s has none of this node's names (%s), to which "+
@@ -119,8 +125,8 @@ func (id *identity) checkAnyName(next *identity, hosts []string) error {
 
 func (id *identity) hasName(host string) bool { return id.Leaf.VerifyHostname(host) == nil }
 
-// checkNames returns an error if baseline is valid for one of hosts, the node's names, and id is
-// not valid for that name.
+// checkNames returns an error if id is not valid for one of the node's host names for which the
+// earlier certificate, baseline, is valid.
 func (id *identity) checkNames(baseline *identity, hosts []string) error {
 	var lost []string
 	for _, host := range hosts {
@@ -165,12 +171,15 @@ func (id *identity) ancestry() []*x509.Certificate {
 	return found
 }
 
-// checkIssuers returns an error unless the chain leads to a CA that clients probably trust: the CA
-// at which the chain of baseline ends, a CA of the system, or a root CA of the peers. If baseline
-// is nil, the only wrong issuer that it detects is a file whose CAs belong to another certificate.
+// checkIssuers returns an error unless the chain of id leads to a CA that clients probably trust: a
+// CA of the system, a root CA of the peers, or the CA at which the chain of the earlier
+// certificate, baseline, ends. If baseline is nil, there is nothing to compare with, so
+// checkIssuers objects to the issuers only if the CAs in the file belong to another certificate.
 func (id *identity) checkIssuers(baseline *identity, peerCAs *authorities, now time.Time) error {
 	if err := id.httpChain(peerCAs, now).checkHTTP(now); err != nil {
-		return err // the error is about a cross-certificate, which only some clients need
+		// reviewHTTP has checked the part of the chain that existing clients need. So this error is about
+		// a cross-certificate beyond that part, which only some clients need.
+		return err
 	}
 	isPublic := func(id *identity) bool {
 		return id != nil && verify(id.presented, x509.VerifyOptions{CurrentTime: now}) == nil
@@ -180,7 +189,8 @@ func (id *identity) checkIssuers(baseline *identity, peerCAs *authorities, now t
 	if last.trusted && isRoot(last.Certificate) && !isPublic(baseline) {
 		return nil
 	}
-	// A CA with the same issuer as the leaf suggests that a root has signed the leaf directly.
+	// The file's CAs are stale if none of them has issued the leaf. The exception is a file in which a
+	// CA has the same issuer as the leaf, which suggests that a root has signed the leaf directly.
 	isStale := len(ancestry) == 1 && len(id.presented) > 1 &&
 		!anyHasIssuerOf(id.presented[1:], id.Leaf)
 	switch {

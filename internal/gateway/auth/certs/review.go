@@ -26,7 +26,8 @@ func (k *Keyring) review(now time.Time) {
 	if files.peer != nil {
 		problem := files.peer.checkPeer(files.peerCA, now)
 		// If the new certificate and the new CA file do not work together, one of them may still be good,
-		// as when a renewal coincides with a wrong CA file. Try each alone, and then neither.
+		// as when a renewal coincides with a wrong CA file. Try each with the former version of the
+		// other, and then both former versions.
 		choices := []selection{
 			{peer: former.peer, peerCA: files.peerCA}, {peer: files.peer, peerCA: former.peerCA}, *former,
 		}
@@ -82,9 +83,9 @@ func (k *Keyring) warn(kind warning.Kind, subject string, problem error) {
 	}
 }
 
-// Expiry returns when the certificates in force expire, under the keys "http", "peer" and "ca". The
-// first two include their intermediate CAs, and "ca" is the trusted CA of the peer certificate.
-// Certificates that the node lacks are left out.
+// Expiry returns when the certificates in force expire. The keys "http" and "peer" give the
+// earliest expiry of that port's certificate and its intermediate CAs. The key "ca" gives the
+// expiry of the trusted CA of the peer certificate. Certificates that the node lacks are left out.
 func (k *Keyring) Expiry() map[string]time.Time {
 	s, now, expiry := k.inForce.Load(), time.Now(), map[string]time.Time{}
 	if s.http != nil {

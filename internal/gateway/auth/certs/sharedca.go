@@ -10,11 +10,13 @@ import (
 	"time"
 )
 
-// Trusting the peers' CA means trusting every CA below it. If the clients' CA is among them, client
-// certificates are also valid for the peer port. Nodes may have certificates from that client CA
-// too, so a node refuses only the certificates that no node could use (see refuseClient), and warns
-// about the rest. The certificate that links the two CAs may be one that only clients have, so the
-// node also examines the chains that callers present.
+// Trusting the peers' CA means trusting every CA below it. If the clients' CA is one of those, a
+// client's certificate would also be accepted at the peer port. A node cannot simply refuse all
+// certificates from the clients' CA, because other nodes may have theirs from it too. So it refuses
+// only the certificates that no node could use (see refuseClient), and warns about the rest.
+//
+// The intermediate certificate that links the two CAs may be in none of the node's files, so the
+// node also looks for it in the chains that callers present.
 
 var errClientAsPeer = errors.New("tls: the certificate is a client's, not a node's: it comes " +
 	"from a CA in --client-ca, and lacks the extended key usage serverAuth")
@@ -26,7 +28,8 @@ func (a *authorities) hasKeyOf(cert *x509.Certificate) bool {
 	})
 }
 
-// linksCAs reports whether some of the certificates lead from a client CA to a CA of the peers.
+// linksCAs reports whether certs contain a client CA that peers trust too, either directly or
+// through a chain of other certificates in certs.
 func (s *selection) linksCAs(certs []*x509.Certificate, now time.Time) bool {
 	o := x509.VerifyOptions{
 		Roots: s.peerCA.pool, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
