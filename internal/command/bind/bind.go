@@ -35,9 +35,10 @@ const (
 	resolveReminder = time.Minute
 )
 
-// Listen listens on a TCP address. It retries while the port is in use, and for as long as ctx
-// allows while the address has a host name that does not resolve to this machine. purpose names the
-// port in messages, such as "HTTP". Listen calls notify with the reason if it keeps waiting.
+// Listen listens on a TCP address. If the port is in use, it retries for a limited time (see
+// busyTimeout and transientTimeout). If the host name does not resolve to this machine, it retries
+// until ctx ends. purpose names the port in messages, such as "HTTP". During a long wait, Listen
+// calls notify with the reason.
 func Listen(ctx context.Context, purpose, address string, notify func(message string)) (
 	net.Listener, error,
 ) {

@@ -77,8 +77,8 @@ func TargetError(dir string, err error) *failure.Error {
 	return failure.File(dir, "cannot restore into "+dir, err)
 }
 
-// SourceError explains why the source of a restore, a backup or a data directory at path, cannot be
-// read. If the source is damaged, the error has the exit status failure.StatusCorrupt.
+// SourceError explains why the source of a restore cannot be read. The source is the backup or data
+// directory at path. If it is damaged, the error has the exit status failure.StatusCorrupt.
 func SourceError(path string, err error) *failure.Error {
 	var (
 		f          *failure.Error

@@ -21,8 +21,8 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
 )
 
-// selfActionTimeout is how long a node waits for the supervisor's response after it has asked to be
-// killed, stopped or paused itself.
+// selfActionTimeout is how long a node waits for the response when it asks the supervisor to kill,
+// stop or pause its own process.
 const selfActionTimeout = 200 * time.Millisecond
 
 // ProcessFunc returns the function that a node calls to kill, stop, start, pause or resume a node

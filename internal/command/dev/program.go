@@ -21,7 +21,8 @@ type Program struct {
 	StopTimeout time.Duration // how long a node may take to stop gracefully
 	RESP        bool          // whether the nodes can serve the Redis protocol
 
-	// ContainerDir is a directory in the volume of the container that runs the program, or "".
+	// ContainerDir is the default directory of the cluster if the program runs in a container. It lies
+	// in the container's volume. It is "" outside a container.
 	ContainerDir string
 
 	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.

@@ -56,9 +56,10 @@ func socketPath(folder string) (path string, release func(), err error) {
 	return fmt.Sprintf("/proc/self/fd/%d/%s", f.Fd(), socketFile), func() { f.Close() }, nil
 }
 
-// recordedFolder returns the temporary folder whose path is stored in dir, and reports whether the
-// folder belongs to this user and this cluster. It may not: dir may be a copy of another cluster's
-// directory, or another user may have taken the folder's name since a reboot.
+// recordedFolder returns the temporary folder of the control socket, whose path is stored in dir.
+// ok reports whether the folder belongs to this user and this cluster. That needs a check, because
+// dir may be a copy of another cluster's directory, or another user may have created a folder of
+// that name since a reboot.
 func recordedFolder(dir string) (folder string, ok bool) {
 	record, err := os.ReadFile(filepath.Join(dir, socketRecordFile))
 	if err != nil {
@@ -82,7 +83,8 @@ func listenControl(dir string) (net.Listener, error) {
 		return &controlListener{Listener: l, dir: dir}, nil
 	}
 	var err error
-	for _, parent := range []string{os.TempDir(), "/tmp"} { // TMPDIR may be as unsuitable as dir
+	// Fall back on /tmp, because TMPDIR may be unable to hold a socket too.
+	for _, parent := range []string{os.TempDir(), "/tmp"} {
 		if l, err = listenBelow(parent, dir); err == nil {
 			break
 		}
@@ -108,7 +110,9 @@ func listenIn(folder string) (net.Listener, error) {
 	defer release()
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err == nil {
-		l.SetUnlinkOnClose(false) // a path through /proc is no longer valid at Close
+		// Close must not unlink path: it may lead through /proc/self/fd, and is then valid only until
+		// release is called.
+		l.SetUnlinkOnClose(false)
 		if err = httpclient.ProbeUnix(path); err == nil {
 			return l, nil
 		}

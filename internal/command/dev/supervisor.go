@@ -45,7 +45,7 @@ type supervisor struct {
 	dir     string // absolute path of the cluster's directory
 	layout  *Layout
 	nodes   []*node
-	resp    map[uint64]string // the addresses of the Redis protocol, by node
+	resp    map[uint64]string // each node's address for the Redis protocol, by node ID
 	console io.Writer         // output for the user; writes never block, even on a suspended terminal
 
 	insecureBind bool // see Options
@@ -215,8 +215,9 @@ func (s *supervisor) listenAddress(address string) string {
 	return net.JoinHostPort("0.0.0.0", port)
 }
 
-// serveArgs returns the command line of a node. It always advertises loopback addresses: these are
-// valid both in a container and on a host that publishes the ports under the same numbers.
+// serveArgs returns the command line of a node. The node advertises loopback addresses even with
+// --insecure-bind. If it runs in a container, they work both inside the container and on its host,
+// provided that the host publishes the ports under the same numbers.
 func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
 	args := []string{
 		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.clusterFlag(),

@@ -7,10 +7,11 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// An empty data directory has no recorded addresses, so its node relies on its position in the
-// list. If the node replaces a member, and the list was sorted or shortened since the first start,
-// that position gives it another member's ID or address. To detect this, serve asks the listed
-// nodes for their IDs and addresses, and calls Resolve again with their answers.
+// A node with an empty data directory has no recorded addresses, so it finds its ID or its address
+// by position in the --cluster list. That can go wrong if the node replaces a member: the list may
+// have been sorted or shortened since the cluster's first start, so the position may give another
+// member's ID or address. To detect this, serve asks the listed nodes for their IDs and addresses,
+// and calls Resolve again with their answers.
 
 // PeersToAsk returns the peer addresses that the caller should query to fill Input.Answers. It
 // returns nil unless this node is new, and takes its ID or its advertised address from a position
@@ -36,9 +37,10 @@ func (in *Input) isReordered(list memberList) bool {
 	return false
 }
 
-// recordAnswers handles a new node for which in.Answers contradicts the order of the list. It makes
-// the answers the node's recorded addresses, unless a running member has answered with the node's
-// own ID. With --id auto it also warns that the ID may be wrong.
+// recordAnswers acts only for a new node, and only if the running members' answers (in.Answers)
+// show that the list is not in the order of the IDs. It then stores the answers in me.record, as if
+// the data directory had recorded these addresses. It does not store them if a running member
+// already has this node's ID. With --id auto it also warns that the ID may be wrong.
 func (in *Input) recordAnswers(list memberList, me *identity) {
 	stored := &me.record
 	if stored.isMember || me.id == 0 || !in.isReordered(list) {

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Some flags take 0 or an empty string to mean their default. Such a value often comes from a
-// variable that was not set, or from a user who means "none". Earlier releases accept such a value,
-// so it causes a warning and not an error.
+// For some flags, 0 or an empty string selects the default. The user often does not intend that:
+// the value may come from an unset shell variable, or may be meant as "none". It causes only a
+// warning, and not an error, because earlier releases accept it.
 
 const zeroMark = "zero means default"
 

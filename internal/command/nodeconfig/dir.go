@@ -29,7 +29,7 @@ func IsDataDir(dir string) bool {
 func NestedDataHint(dir string) string {
 	var found []string
 	for _, pattern := range []string{"data", "*/data"} {
-		names, _ := fs.Glob(os.DirFS(dir), pattern) // no pattern is malformed
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // Glob fails only for a malformed pattern
 		for _, name := range names {
 			if path := filepath.Join(dir, name); IsDataDir(path) {
 				found = append(found, path)
@@ -91,8 +91,9 @@ func formatFew(names []string) string {
 const nestedDepth = 3
 
 // hasNodeData reports whether dir, or a directory up to depth levels below it, has a node's
-// identity, log or snapshot. Such files suggest a wrong path or a lost file, and a new node that
-// started in dir would hide that mistake behind an empty cluster.
+// identity, log or snapshot. If dir is not a valid data directory, such files suggest that the path
+// is wrong or that a file was lost. A new node must not start there, because it would form an empty
+// cluster and so hide the mistake.
 func hasNodeData(dir string, depth int) bool {
 	entries, _ := os.ReadDir(dir)
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
@@ -100,7 +101,8 @@ func hasNodeData(dir string, depth int) bool {
 		switch {
 		case e.IsDir() || e.Type()&os.ModeSymlink != 0:
 			return depth > 0 && hasNodeData(path, depth-1)
-		case e.Name() == "identity": // a program may have a file of that name too
+		// An embedding program may have a file of that name too, so check the content.
+		case e.Name() == "identity":
 			return hasIdentity(dir)
 		}
 		return wal.IsSegment(e.Name()) || snapshot.IsFile(e.Name())

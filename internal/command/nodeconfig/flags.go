@@ -63,9 +63,11 @@ type Input struct {
 	StopWait   time.Duration
 	Dev        string // directory of the dev cluster that started the node, if any
 
-	embedded bool     // the input comes from Options, not from serve
-	warnings []string // about Options.Flags and --id auto; Resolve adds them to Plan.Warnings
-	autoID   bool     // --id auto
+	embedded bool // the input comes from Options, not from serve
+	// warnings holds the warnings about Options.Flags and --id auto. Resolve adds them to
+	// Plan.Warnings.
+	warnings []string
+	autoID   bool // --id auto
 	cluster  string
 	resp     RESP
 
@@ -200,7 +202,8 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 		"no limit (default "+in.API.QuotaShare().Name+
 		" of the node's memory when the cluster is created)")
 	in.maxScriptSteps, in.maxScriptBytes.byteSize = api.NewClusterSteps, api.DefaultScriptBytes
-	// A service's serve command lacks these flags. Options.Flags has accepted them in every release.
+	// The serve command of a service lacks the flags for Redis scripts. An embedded node has them even
+	// if it runs a service, because earlier releases accepted them in Options.Flags.
 	if !in.API.IsService() || in.embedded {
 		fs.Uint64Var(&in.maxScriptSteps, "max-script-steps", in.maxScriptSteps,
 			"cluster setting: maximum work of a Redis command, transaction or script")

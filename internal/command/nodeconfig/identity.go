@@ -11,7 +11,7 @@ import (
 
 // identity is the result of Input.identify: a node's ID, data directory and entry of the list.
 type identity struct {
-	id     uint64 // 0: the cluster assigns it
+	id     uint64 // the node ID, or 0 if the cluster has yet to assign it
 	dir    string
 	entry  string // the node's own address in the list, or "" if it is not listed
 	record record
@@ -104,7 +104,8 @@ func (in *Input) needsAssignedID(list memberList, me *identity) bool {
 	switch {
 	case in.Name == "" || stored.isMember || stored.isRestored:
 		return false
-	case stored.awaitsID: // a cluster may have admitted it already
+	// The node has asked for an ID before, and a cluster may have admitted it already.
+	case stored.awaitsID:
 		return true
 	case me.unlisted:
 		isListedByAddress := in.flagsIn(list) != "" && !in.Join
@@ -128,9 +129,9 @@ func (in *Input) checkID(list memberList, me *identity) error {
 // hasIDs reports whether the entries of the list have the form ID=HOST:PORT.
 func (in *Input) hasIDs() bool { return strings.Contains(in.cluster, "=") }
 
-// hasPositions reports whether this node's ID may be used as a position in the list, to find its
-// entry. That is not so if the cluster assigned the ID, or if the node joins and Options.Peer or
-// Options.Listener gives its address.
+// hasPositions reports whether this node may find its entry of the list by position, so that node N
+// takes the Nth entry. It may not if the cluster assigned its ID. Nor may an embedded node that
+// joins, and gets its address from Options.Peer or Options.Listener.
 func (in *Input) hasPositions(me *identity) bool {
 	isAssigned := in.joinsByName() || me.unlisted && me.record.isMember
 	return !isAssigned && !(in.embedded && in.Join && (in.Peer != "" || in.Listener != nil))
@@ -147,9 +148,9 @@ func (in *Input) entryWithID(list memberList, me *identity) string {
 	return list[me.id]
 }
 
-// entryInFlags returns the entry that equals --advertise-peer or --peer, or "" if there is none or
-// no addresses are recorded. This entry takes precedence over the recorded address, because two
-// members may swap their addresses.
+// entryInFlags returns the entry of the list that equals --advertise-peer or --peer. It returns ""
+// if there is none, or if the data directory records no addresses. identify prefers this entry to
+// the node's recorded address, because two members may have swapped their addresses.
 func (in *Input) entryInFlags(list memberList, me *identity) string {
 	if !me.knowsCluster() {
 		return ""
@@ -168,9 +169,11 @@ func (in *Input) flagsIn(list memberList) string {
 	return ""
 }
 
-// entryRecorded returns the entry that equals the node's recorded address, or "". It returns "" for
-// a node that joins with Options.Listener or Options.Dial and has no position (see hasPositions),
-// because the entry would override the address of its listener.
+// entryRecorded returns the entry of the list that equals the node's recorded address, or "".
+//
+// It also returns "" if the node has Options.Listener or Options.Dial and hasPositions is false.
+// Such a node joins under the address of its own listener, and an entry would override that
+// address.
 func (in *Input) entryRecorded(list memberList, me *identity) string {
 	if !in.hasPositions(me) && (in.Listener != nil || in.Dial != nil) {
 		return ""
@@ -188,10 +191,10 @@ func (in *Input) entryAtPosition(list memberList, me *identity) string {
 	return list[me.id]
 }
 
-// entryLeftOver finds the entry of a member that has no recorded address, by elimination: if
-// exactly one entry is not the recorded address of any member, it returns that entry, and otherwise
-// "". A member may lack a recorded address because its log is damaged, or ends before the log entry
-// that admitted it.
+// entryLeftOver finds this node's entry of the list by elimination, if the node is a member whose
+// own address is not recorded. That happens if its log is damaged, or ends before the node was
+// admitted. If exactly one entry of the list is not the recorded address of any member,
+// entryLeftOver returns that entry. Otherwise it returns "".
 func (in *Input) entryLeftOver(list memberList, me *identity) string {
 	stored := &me.record
 	if !me.knowsCluster() || stored.recorded(me.id) != "" || !in.hasPositions(me) || in.hasIDs() ||

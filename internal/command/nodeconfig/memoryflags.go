@@ -29,8 +29,9 @@ func (s *scaledSize) within(share int64) int64 {
 	return min(int64(s.byteSize), max(granule, share/granule*granule))
 }
 
-// raisedTo returns the flag's value if the user gave one. Otherwise it returns the larger of the
-// flag's default and share, after it has rounded share down to whole MiB and capped it at maximum.
+// raisedTo returns the flag's value if the user gave one. Otherwise it returns share, the flag's
+// part of the node's memory in bytes, rounded down to whole MiB. That result is at most maximum,
+// but never less than the flag's default.
 func (s *scaledSize) raisedTo(share, maximum int64) uint64 {
 	if s.given {
 		return uint64(s.byteSize)
@@ -48,8 +49,9 @@ func describeDefault(fs *pflag.FlagSet, name, text string) {
 // shares are such that when the data reaches its quota, the data, the log and the requests in
 // flight together stay below health.Heap.MaxLive.
 //
-// On a small node, the deduplication table may grow as large as the quota. A consumer that uses
-// idempotency keys moves the data into that table, because the table stores the replies.
+// On a small node, the deduplication table may grow as large as the data quota. It needs that space
+// because it stores replies: if a consumer pops items with idempotency keys, each item moves from
+// the data into the table.
 func (in *Input) tuneMemory(c *node.Config, limit int64) {
 	c.MemoryBytes = limit
 	c.SegmentBytes = in.segmentBytes.within(shares.Segment.Of(limit))

@@ -9,9 +9,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 )
 
-// setOwnNetwork is like setOwnAddresses, for Options with a Listener or a Dial. Release 0.5 had
-// neither, so there are no older Options to tolerate (see refuseUnlessReleased): a violation is an
-// error even if the node is already a member.
+// setOwnNetwork sets the node's listen address and advertised address for peers, in place of
+// setOwnAddresses, if Options has a Listener or a Dial. An invalid address is always an error here,
+// even for an existing member. Elsewhere it may be only a warning, for compatibility with release
+// 0.5 (see refuseUnlessReleased), but that release had neither option.
 func (p *Plan) setOwnNetwork(own string) (err error) {
 	in, c := p.input, &p.Config.Node
 	c.PeerListener, c.Dial = in.Listener, in.Dial
@@ -21,7 +22,8 @@ func (p *Plan) setOwnNetwork(own string) (err error) {
 		return failure.Usage("Options.Dial without Options.Listener needs a port for peers: set "+
 			"Options.Peer to a host:port, because the node cannot listen at %q", cmp.Or(in.Peer, own))
 	}
-	// Prefer own to the listener's address: only Dial can map the node's entry to its listener.
+	// Advertise own, which is normally the node's entry of the list, and not the listener's address.
+	// The two may differ, because Options.Dial decides how an entry leads to a listener.
 	c.AdvertisePeer = cmp.Or(in.Advertise, own)
 	if in.Dial != nil {
 		return checkDialable("Options.Advertise", c.AdvertisePeer)

@@ -41,8 +41,8 @@ func (f nodeIDFlag) Set(text string) error {
 	return nil
 }
 
-// host holds this machine's host name, and the keys of the entries of --cluster that have that host
-// name (see selects).
+// host holds this machine's host name. keys identifies the entries of --cluster that have that host
+// name (see selects), each by its ID or its position.
 type host struct {
 	name string
 	keys []uint64
@@ -89,12 +89,12 @@ func (h host) selectFrom(list memberList) []uint64 {
 	return slices.DeleteFunc(list.ids(), func(id uint64) bool { return !h.selects(list[id]) })
 }
 
-// checkAutoID returns an error if --id auto has found no ID, or has found the directory of one
-// member on the machine of another.
+// checkAutoID returns an error if --id auto has found no ID. It also returns an error if the data
+// directory belongs to one member, but this machine's host name is that of another member.
 //
 // If the host name does not match exactly one entry, but the data directory has an ID, checkAutoID
-// only adds a warning. The machine may have been renamed, or may get its name from DHCP later, and
-// systemd never restarts a node after a usage error.
+// only adds a warning. The machine may have been renamed, or DHCP may not have set its name yet. An
+// error would keep the node down, because its systemd unit does not restart it after a usage error.
 func (in *Input) checkAutoID(list memberList, me *identity) error {
 	h, stored := me.host, &me.record
 	name := words.Quote(h.name)
@@ -123,7 +123,8 @@ func (in *Input) checkAutoID(list memberList, me *identity) error {
 	}
 	conflict := fmt.Sprintf("%s: the data directory belongs to node %d, not to node %d, whose "+
 		"address %s has this machine's host name", me.dir, me.id, owners[0], stored.current[owners[0]])
-	if h.key() == 0 || h.key() == me.id { // releases up to 0.6 accept these starts
+	// Releases up to 0.6 start the node in these cases, so the conflict is only a warning.
+	if h.key() == 0 || h.key() == me.id {
 		in.warnings = append(in.warnings, conflict)
 		return nil
 	}
@@ -181,13 +182,13 @@ func (in *Input) findDefaultDir(list memberList, h host) string {
 	case in.Name != "" && in.isReordered(list):
 		return byName
 	}
-	return byPosition // byName if the host name selects no entry
+	return byPosition // equals byName if h.key() is 0
 }
 
 // existingDefaultDirs returns the data directories in the working directory whose names have the
 // form that defaultDir returns.
 func (in *Input) existingDefaultDirs() (dirs []string) {
-	entries, _ := os.ReadDir(".") // the node reports an error when it creates its directory
+	entries, _ := os.ReadDir(".") // on error, the node fails later, when it creates its directory
 	for _, e := range entries {
 		dir := e.Name()
 		id, _ := strconv.ParseUint(strings.TrimPrefix(dir, in.Program.Name+"-"), 10, 64)
@@ -198,10 +199,11 @@ func (in *Input) existingDefaultDirs() (dirs []string) {
 	return dirs
 }
 
-// addressLike derives a peer address for this machine, which is not listed, from the pattern of the
-// list: this machine's host name, in the domain of the entries. The port is that of the address
-// listen, or, if listen is "", the port that all entries share. addressLike returns "" if the
-// entries are not all host names in one domain, or if it finds no port.
+// addressLike builds a peer address for this machine, which is not in the list, on the model of the
+// listed addresses. For example, if they are a.example:7000 and b.example:7000, the machine c gets
+// c.example:7000. If listen is not "", its port is used instead of the entries' common port.
+// addressLike returns "" if the entries are not all host names in one domain, or if it finds no
+// port.
 func (h host) addressLike(list memberList, listen string) string {
 	domains, ports := map[string]bool{}, map[string]bool{}
 	var domain, port string

@@ -66,8 +66,8 @@ func (in *Input) setting(flag string) string {
 	return "--" + flag
 }
 
-// errorPrefix returns the name of a flag for the start of a message that continues with the flag's
-// invalid value: "--peer", or "Options.Peer:" with a colon.
+// errorPrefix returns the start of an error message about a flag's invalid value: "--peer" for
+// serve, and "Options.Peer:", with a colon, for an embedded node.
 func (in *Input) errorPrefix(flag string) string {
 	if in.embedded {
 		return in.setting(flag) + ":"
@@ -75,11 +75,13 @@ func (in *Input) errorPrefix(flag string) string {
 	return in.setting(flag)
 }
 
-// refuseUnlessReleased handles err, the violation of a rule that release 0.5 did not apply to
-// Options. Options that 0.5 accepted must still start a node, so it adds a warning and returns nil
-// for them. For serve, and for Options with a Listener or a Dial, it defers to refuseUnlessMember.
+// refuseUnlessReleased handles err, which reports an invalid setting that release 0.5 accepted in
+// Options. Programs written for that release must still start, so for an embedded node it turns err
+// into a warning and returns nil. That does not apply to serve, or to Options with a Listener or a
+// Dial: for these it returns the result of refuseUnlessMember.
 func (p *Plan) refuseUnlessReleased(err error) error {
-	if in := p.input; !in.embedded || in.Listener != nil || in.Dial != nil { // 0.5 had neither
+	// Release 0.5 had no Options.Listener and no Options.Dial.
+	if in := p.input; !in.embedded || in.Listener != nil || in.Dial != nil {
 		return p.refuseUnlessMember(err)
 	}
 	p.warn(err.Error() + ". The node starts only because earlier releases accepted this")
@@ -87,7 +89,8 @@ func (p *Plan) refuseUnlessReleased(err error) error {
 }
 
 // refuseUnlessMember returns err, unless the node is embedded and already a member: then it adds a
-// warning and returns nil. It is for invalid Options with which no release could start a new node.
+// warning and returns nil. Use it for invalid Options that kept a new node from starting in earlier
+// releases too.
 func (p *Plan) refuseUnlessMember(err error) error {
 	if !p.input.embedded || !p.me.record.isMember {
 		return err

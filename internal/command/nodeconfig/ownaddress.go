@@ -57,17 +57,19 @@ func (p *Plan) ownAddress() (own string, err error) {
 	return own, err
 }
 
-// followsHTTP reports whether the node's peer port defaults to the port below its HTTP port, and so
-// moves when --http changes. That holds for `serve --join` if the node has no position in the list,
-// unless identity.unlisted is set.
+// followsHTTP reports whether the node's peer port defaults to its HTTP port minus one, and so
+// moves when --http changes. That holds for `serve --join` if the node joins by name, or if the
+// list has no entry for its ID. The exception is a node with --id auto whose host name is not
+// listed (identity.unlisted).
 func (p *Plan) followsHTTP() bool {
 	in := p.input
 	return in.Join && !in.embedded && !p.me.unlisted && (p.list[p.me.id] == "" || in.joinsByName())
 }
 
-// isBehindEntry reports whether the node cannot listen on its own entry of the list, because the
-// entry's host is not this machine. An example is a node behind a container's published port. It
-// applies only if followsHTTP is true, and the node has --advertise-peer but no --peer.
+// isBehindEntry reports whether the node's own entry of the list names another host, so that the
+// node cannot listen on that address. For example, the node may run in a container, and the entry
+// may be the port that the container's host publishes. The result is false unless followsHTTP is
+// true and the node has --advertise-peer but no --peer.
 func (p *Plan) isBehindEntry() bool {
 	host, _, _ := net.SplitHostPort(p.me.entry)
 	return p.followsHTTP() && p.input.Peer == "" && p.input.Advertise != "" && !isThisMachine(host)
@@ -97,8 +99,9 @@ func (p *Plan) unlistedAddress() string {
 	return cmp.Or(advertised, byHost, byPort, recorded)
 }
 
-// localEntry returns the entry of the list that leads to the wildcard address listen: the entry has
-// the same port, and its host is this machine. It returns "" if there is none.
+// localEntry returns the entry of the list at which other nodes reach the wildcard address listen:
+// an entry with the same port, whose host is this machine. It skips the recorded addresses of other
+// members, and returns "" if it finds no entry.
 func (p *Plan) localEntry(listen string) string {
 	_, ownPort, _ := net.SplitHostPort(listen)
 	for _, address := range p.list.addresses() {
@@ -146,8 +149,8 @@ func (p *Plan) setOwnAddresses(own string) error {
 }
 
 // unlessTaken returns the address to advertise for a node that listens on a wildcard address. That
-// is own, unless own is another member's recorded address: nothing shows that own leads to this
-// node, and its peers would dial the other member instead. In that case unlessTaken adds a warning,
+// is normally own, the result of ownAddress. But if own is another member's recorded address, peers
+// that dial it may reach that member instead of this node. In that case unlessTaken adds a warning,
 // and returns this node's recorded address, or else its listen address.
 func (p *Plan) unlessTaken(own string) string {
 	in, me := p.input, &p.me

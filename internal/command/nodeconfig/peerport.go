@@ -30,8 +30,8 @@ func (p *Plan) ReachablePeerAddress(resolved net.Addr, log *slog.Logger) string 
 	return all.address
 }
 
-// isHiddenFromPeers reports whether the node listens on loopback because its name resolves to that,
-// while another member is on another machine.
+// isHiddenFromPeers reports whether the node's host name resolves to a loopback address, although
+// some other member runs on another machine, and so cannot reach that address.
 func (p *Plan) isHiddenFromPeers(resolved net.Addr) bool {
 	c := &p.Config.Node
 	host, _, _ := net.SplitHostPort(c.PeerListen)

@@ -38,9 +38,10 @@ func (p *Plan) setPeers() error {
 	return nil
 }
 
-// addressSource returns where the node's advertised address came from: stated in its settings,
-// recorded in its data directory, or guessed. The node verifies an address that is not stated. Only
-// a member does so, so the address of any other node counts as stated.
+// addressSource returns where the node's advertised address came from: it is stated in the
+// settings, recorded in the data directory, or guessed. Unless the address is stated, the running
+// node checks that the address really leads to itself. That check is only for members, so
+// addressSource returns AddressStated for a node that is not a member yet.
 func (p *Plan) addressSource() membership.AddressSource {
 	in, me, c := p.input, &p.me, &p.Config.Node
 	isNamed := in.Advertise != "" || in.hasIDs() || me.host.key() != 0
@@ -55,8 +56,8 @@ func (p *Plan) addressSource() membership.AddressSource {
 	return membership.AddressGuessed
 }
 
-// clusterByID returns the peer addresses by node ID. It returns nil for a joining node that is
-// embedded or whose configuration has no ID. own is the result of ownAddress.
+// clusterByID returns the peer addresses of the cluster's nodes, by node ID. It returns nil if this
+// node joins, and either is embedded or has no ID in p.Config. own is the result of ownAddress.
 func (p *Plan) clusterByID(own string) memberList {
 	me, c := &p.me, &p.Config.Node
 	switch {
@@ -159,7 +160,8 @@ func (p *Plan) hostAndPort(flag, given string) (string, error) {
 		cause = formatHTTPAddressError(err)
 	}
 	err = failure.Usage("%s %s", p.input.errorPrefix(flag), cause)
-	if flag == "advertise-peer" { // no release has accepted an invalid value here
+	// Earlier releases refused an invalid --advertise-peer too, so it is always an error.
+	if flag == "advertise-peer" {
 		return "", err
 	}
 	if !canListenAt(given) {
@@ -168,8 +170,8 @@ func (p *Plan) hostAndPort(flag, given string) (string, error) {
 	return given, p.refuseUnlessReleased(err)
 }
 
-// canListenAt reports whether net.Listen accepts the port of an address, which may be empty or the
-// name of a service.
+// canListenAt reports whether net.Listen accepts the port of an address. Besides a number, it
+// accepts an empty port, and a service name such as "http".
 func canListenAt(address string) bool {
 	_, port, err := net.SplitHostPort(address)
 	if err == nil {
@@ -193,9 +195,9 @@ func peerBeside(httpListen string) string {
 }
 
 // Advertised returns the address to advertise for a client port, such as HTTP. flag is the value of
-// the port's --advertise flag, and wins if it is set. Otherwise the result is the listen address,
-// listening. If that is a wildcard address, its host is replaced with the host of the advertised
-// peer address.
+// the port's --advertise flag, and listening is the port's listen address. The result is flag if
+// that is set, and otherwise listening. A wildcard host in listening, such as 0.0.0.0, is replaced
+// with the host of the advertised peer address.
 func (p *Plan) Advertised(flag, listening string) string {
 	host, _, _ := net.SplitHostPort(p.Config.Node.AdvertisePeer)
 	if everywhere(listening) && host != "" {

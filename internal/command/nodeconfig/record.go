@@ -17,7 +17,7 @@ type record struct {
 	err     error  // why the identity is unreadable
 	cluster string
 
-	isMember   bool // the result of the function isMember
+	isMember   bool // the directory belongs to a member of a cluster; see func isMember
 	isFounder  bool // the node helped to form its cluster, and did not join it later
 	isRemoved  bool
 	isRestored bool // the directory holds restored data, and belongs to no cluster yet
@@ -64,7 +64,8 @@ func (r *record) readAddresses(path string) {
 	_, noRepair := os.Stat(filepath.Join(path, storage.RepairName))
 	aside := filepath.Join(path, storage.AsideName)
 	if len(newest.Voters) == 0 && noRepair == nil && IsDataDir(aside) {
-		// A repair has emptied the directory, and the log has not been copied yet.
+		// A repair has moved the old files aside, and has not yet copied the log from the cluster. Read
+		// the addresses from the old files.
 		stored, newest = peekConfiguration(aside)
 	}
 	if len(newest.Voters) == 0 {
@@ -106,9 +107,9 @@ func peekConfiguration(path string) (storage.Identity, *members.Configuration) {
 // recorded returns the recorded address of a member or a removed member, or "".
 func (r *record) recorded(id uint64) string { return cmp.Or(r.current[id], r.former[id]) }
 
-// otherAt returns the ID of the member whose recorded address is address, or 0 if there is none. It
-// also returns 0 if address is recorded for the node self, even if other members share it, as they
-// may with port 0.
+// otherAt returns the ID of the member other than self whose recorded address is address, or 0 if
+// there is none. Several members may have the same address if its port is 0. If self is one of
+// them, otherAt returns 0.
 func (r *record) otherAt(address string, self uint64) uint64 {
 	if address == r.recorded(self) {
 		return 0
@@ -116,21 +117,24 @@ func (r *record) otherAt(address string, self uint64) uint64 {
 	return r.current.find(address)
 }
 
-// rekey returns the list keyed by the true node IDs, as far as the recorded addresses show them.
-// The keys of list may be mere positions. The node self gets the address own, or its recorded
-// address if own is recorded for another member. No other ID gets an address that is recorded for a
-// different member.
+// rekey returns the addresses of list, keyed by node ID. The keys of list itself may be mere
+// positions, so rekey finds each ID by looking the address up among the recorded addresses.
+//
+// self is this node's ID. It gets the address own, unless own is recorded for another member: then
+// self keeps its recorded address. No other ID gets an address that is recorded for a different
+// member.
 func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	keyed := memberList{self: own}
 	if r.otherAt(own, self) != 0 {
 		keyed[self] = cmp.Or(r.recorded(self), own)
 	}
-	var unknown []uint64 // keys in the list of the addresses that are not recorded
+	var unknown []uint64 // keys of the entries whose address is not recorded
 	for _, key := range list.ids() {
 		address := list[key]
 		id := cmp.Or(r.current.find(address), r.former.find(address))
 		switch {
-		case address == r.current[key] && key != self: // several members may have port 0
+		// Members with port 0 may share an address, so prefer the member whose ID is the entry's key.
+		case address == r.current[key] && key != self:
 			keyed[key] = address
 		case address == keyed[self] || id == self:
 		case id != 0:
@@ -140,9 +144,10 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 		}
 	}
 
-	// An address that is not recorded belongs to a member that has moved, to a proxy, or to a node
-	// that is not a member. It keeps its key if that key is free. Otherwise it stands for a member
-	// that is missing from keyed, or gets an unused ID.
+	// Assign IDs to the addresses that are not recorded. Such an address belongs to a member that has
+	// moved, to a proxy, or to a node that is not a member. Its key in the list becomes its ID, if
+	// that ID is still free. Otherwise it takes the ID of a member that keyed still lacks, or else an
+	// unused ID.
 	var displaced []string
 	for _, key := range unknown {
 		if keyed[key] == "" {
@@ -153,7 +158,8 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	}
 	for _, address := range displaced {
 		if id, isMissing := r.firstMissing(keyed); isMissing {
-			// The address may belong to any missing member, so prefer this member's recorded address.
+			// It is not certain that the address belongs to this member, so use it only if the member has no
+			// recorded address.
 			keyed[id] = cmp.Or(r.current[id], address)
 			continue
 		}
@@ -166,7 +172,8 @@ func (r *record) rekey(list memberList, self uint64, own string) memberList {
 	return keyed
 }
 
-// has reports whether id belongs to a current or a removed member, or is vacant.
+// has reports whether id belongs to a current or a removed member, or is reserved for a node that
+// has yet to join.
 func (r *record) has(id uint64) bool {
 	_, isCurrent := r.current[id]
 	_, isFormer := r.former[id]

@@ -83,7 +83,8 @@ func (p *Plan) setIdentity() (err error) {
 	return nil
 }
 
-// setNonVoter refuses a non-voter that does not join, because every founder of a cluster votes.
+// setNonVoter applies --non-voter. It returns an error if the node does not join an existing
+// cluster, because the nodes that form a new cluster must all be voters.
 func (p *Plan) setNonVoter() error {
 	in := p.input
 	if in.NonVoter && !p.me.joins {
@@ -125,9 +126,8 @@ func (p *Plan) checkSecurity() error {
 }
 
 // checkDir returns an error if a new node's directory contains files that are not a node's. An
-// embedded node only gets a warning, because its program may keep its own files there. It does get
-// the error if the directory also contains leftover files of a node, or a node's data in a
-// subdirectory.
+// embedded node only gets a warning, because its program may keep its own files there. But the
+// error stays if files of a node are found as well, in the directory or in a subdirectory.
 func (p *Plan) checkDir() error {
 	in, dir := p.input, p.me.dir
 	err := checkDir(in.setting("dir"), dir)
@@ -177,7 +177,9 @@ func (p *Plan) warnOfSettings() {
 	}
 	if in.insecureBind && !in.isSecure() {
 		exposed := "who can reach these addresses"
-		if in.Listener != nil && in.HTTP == "" { // the listener may have TLS of its own
+		// Word the warning differently for Options.Listener, which may restrict its callers with TLS of
+		// its own.
+		if in.Listener != nil && in.HTTP == "" {
 			exposed = "whom Options.Listener accepts"
 		}
 		p.Warnings = append(p.Warnings, "--insecure-bind: anyone "+exposed+" can read and write")

@@ -79,7 +79,9 @@ func (in *Input) checkExposure(a listenAddress, lacks string) error {
 // checkFaults returns an error if fault injection is enabled, and other machines can reach the HTTP
 // port without a token.
 func (in *Input) checkFaults(http listenAddress) error {
-	if in.Dev != "" && in.insecureBind { // dev has warned the user, and the dashboard needs faults
+	// Allow faults under `dev --insecure-bind`: dev has warned the user, and the dashboard needs fault
+	// injection.
+	if in.Dev != "" && in.insecureBind {
 		return nil
 	}
 	if !in.enableFaults || http.address == "" || in.hasTokens() && !in.tls.allowPlain ||

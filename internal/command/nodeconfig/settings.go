@@ -44,14 +44,15 @@ func (in *Input) SetSettings(s api.Settings) {
 	in.sessionTTL, in.requestRetention = millis(s.SessionTTLMs), millis(s.RequestRetentionMs)
 }
 
-// ignoredFlags finds the flags of a node that the cluster's settings override.
+// ignoredFlags warns about flags of a node that have no effect, because the cluster's replicated
+// settings override them.
 type ignoredFlags struct {
 	given    map[string]string // see Input.Given
-	settings api.Settings      // as the flags give them
+	settings api.Settings      // the cluster settings according to this node's flags
 
-	// replayTo is the commit index that warn saw when the node had first caught up with a leader, or 0
-	// before that. Until the node has applied that index, its cluster settings may be out of date, so
-	// warn does not compare them.
+	// replayTo is the index that the node must apply before warn compares the flags with the cluster's
+	// settings, which may be out of date until then. warn sets it once, to the commit index, after the
+	// node has first caught up with a leader. It is 0 before that.
 	replayTo atomic.Uint64
 }
 

@@ -6,8 +6,9 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// TrimNumber removes what scripts add to a number or a keyword: surrounding spaces (from wc), and
-// leading zeros (from date), which would make a number octal. It also converts to lower case.
+// TrimNumber normalizes a number or a keyword that may come from a shell script. It removes
+// surrounding spaces, as `wc` prints them, and leading zeros, as `date` prints them. A leading zero
+// would make the number octal. TrimNumber also converts to lower case.
 func TrimNumber(text string) string {
 	text = words.Keyword(text)
 	digits := strings.TrimLeft(text, "+-")

@@ -78,7 +78,7 @@ type download struct {
 	nodes       []string // URLs of the nodes to try, in order
 
 	out      io.Writer       // the destination
-	file     *backup.NewFile // out if it is a file; nil for a stream, which cannot be rewritten
+	file     *backup.NewFile // same as out; nil if out is a stream, which cannot be rewritten
 	filePath string          // path with its symbolic links followed; set with file
 	written  int64           // bytes written to out
 	writeErr error           // error of the last write to out
@@ -224,7 +224,8 @@ func followLinks(path string) (string, error) {
 			return path, nil // it is not a link
 		}
 		if path = target; !filepath.IsAbs(target) {
-			path = dir + "/" + target // Join would remove a ".." that comes after a link
+			// Do not use filepath.Join. It resolves ".." textually, which is wrong after a symbolic link.
+			path = dir + "/" + target
 		}
 	}
 }
@@ -262,14 +263,14 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 				}
 			}
 		}
-		// Do not retry after status 500: a node that failed to write its state may have copied its whole
-		// database for that, and would do so again.
+		// Start no further round after status 500, which means that the node failed to write the backup.
+		// The node may have copied its whole database for that attempt, and would do so for each retry.
 		if time.Until(deadline) < backupBackoff || failure.Status == http.StatusNotFound ||
 			failure.Status == http.StatusInternalServerError {
 			return backup.Header{}, d.CallFailure(failure)
 		}
-		// No node succeeded in this round, so let the next round's status requests wait for slow nodes
-		// too, up to the deadline.
+		// No node succeeded in this round, perhaps because all are slow. In the next round, let the
+		// status requests of probe wait up to the deadline.
 		d.credentials.Pace = &httpclient.Pace{Limit: time.Until(deadline)}
 		select {
 		case <-time.After(backupBackoff):
@@ -295,17 +296,17 @@ func (d *download) sources(ctx context.Context) iter.Seq2[string, httpclient.Cre
 	}
 }
 
-// isOutOfService reports whether e means that one node is quarantined, bootstrapping or draining.
-// Such a node needs a majority to return to service, so fetch prefers to report that there is no
-// leader.
+// isOutOfService reports whether e means that the responding node is quarantined, bootstrapping or
+// draining. Such an error concerns only that node, so fetch prefers to report another node's error
+// that the cluster has no leader.
 func isOutOfService(e *client.Error) bool {
 	return slices.Contains([]string{
 		string(api.CodeQuarantined), string(api.CodeBootstrapping), string(api.CodeDraining),
 	}, e.Code)
 }
 
-// isPermanent reports whether neither a retry nor another node can help. A node of an older release
-// responds with 404, so that is not permanent.
+// isPermanent reports whether e is an error that neither a retry nor another node can fix. Status
+// 404 is not permanent: it comes from a node of an older release, and another node may be newer.
 func (d *download) isPermanent(e *client.Error) bool {
 	return d.AdviseTLS(e) != "" || e.Status/100 == 4 && e.Status != http.StatusNotFound &&
 		e.Status != http.StatusTooManyRequests
@@ -355,10 +356,10 @@ func (d *download) fetchFrom(ctx context.Context, node string, c httpclient.Cred
 	return h, e
 }
 
-// probe requests a node's status, and returns an error if the node hangs or has no leader. The
-// request for a backup would need its whole timeout to detect either. probe leaves all other
-// failures to that request. If the node is a follower with a full disk, probe adds the leader to
-// d.nodes.
+// probe requests a node's status before the backup is requested, and returns an error if the node
+// hangs or has no leader. The backup request would detect these two cases only after its whole
+// timeout. Other failures are left for the backup request to report. If the node is a follower with
+// a full disk, probe adds the leader to d.nodes.
 func (d *download) probe(ctx context.Context, node string, c httpclient.Credentials) *client.Error {
 	s, err := httpclient.Status(ctx, node, c)
 	switch {

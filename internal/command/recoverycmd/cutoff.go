@@ -21,8 +21,9 @@ type cutoff struct {
 }
 
 func (r *restoration) readBefore(c *cobra.Command) (cutoff, error) {
-	// Test whether the flag was given, not whether it is empty. Otherwise an unset shell variable
-	// would restore everything, including the mistake that the user wants to undo.
+	// Test whether --before was given, not whether it is empty. If `--before "$X"` with an unset X
+	// counted as absent, everything would be restored, including the mistake that the user wants to
+	// undo.
 	if !c.Flags().Changed("before") {
 		return cutoff{}, nil
 	}
@@ -38,7 +39,9 @@ func parseBefore(text string) (cutoff, error) {
 		return cutoff{backup.Before{Index: max(1, index)}, int(number)}, nil // index 0 is treated as 1
 	}
 	t, err := cli.ParseTime("before", text, "INDEX or INDEX.N from `inspect --writes`, or ")
-	if t.Unix() < 0 { // the zero time would mean that --before is absent
+	// Replace an earlier time with 1970, because the zero time.Time would mean that --before is
+	// absent.
+	if t.Unix() < 0 {
 		t = time.Unix(0, 0)
 	}
 	return cutoff{Before: backup.Before{Time: t}}, err
@@ -69,12 +72,13 @@ func (r *restoration) selectBefore(source *backup.Source, at cutoff) (*backup.Se
 	return selection, cutErr
 }
 
-// extend adds the beginning of e, the entry that follows the selection, to the selection: the
-// writes before the write with the given number. The later requests are removed together with their
-// identities, so the restored cluster executes their retries and does not treat them as duplicates.
+// extend adds the first part of the log entry e to the selection, which ends just before e. That
+// part is the writes before e's write with the given number. The later requests of e are dropped
+// together with their request identities. If a client retries one of them, the restored cluster
+// therefore executes it, and does not treat it as a duplicate.
 //
-// A cutoff within a Redis pipeline keeps the pipeline's earlier commands. But if the data was at
-// the quota, and those commands together add data, they are left out too.
+// A cutoff within a Redis pipeline keeps the pipeline's earlier commands. The exception is a store
+// that had reached its data quota: if those commands together add data, they are left out too.
 func (r *restoration) extend(selection *backup.Selection, e *backup.Entry, number int) error {
 	writes := writesOf(r.App, selection.Service, e)
 	if number >= len(writes) {

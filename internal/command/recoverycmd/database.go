@@ -5,9 +5,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/recovery"
 )
 
-// If a program uses drystone.OpenDiskLog, its state is in its own database, and the data directory
-// may hold only a reference to that state. No command can read the database, but the node checks it
-// at each start.
+// A program that uses drystone.OpenDiskLog keeps its state in a database of its own, and the data
+// directory may hold only a reference to that state. The commands of this package cannot read that
+// database. They rely on the node, which checks the database at each start.
 
 // The values of "database" in the output of recover --json.
 const (
@@ -31,7 +31,7 @@ func judgeDatabase(dir string, s recovery.Survivor) string {
 	if s.Database.Kind != "" {
 		return databaseUnusable
 	}
-	if s.Source == nil { // dir has just been recovered, so read it again
+	if s.Source == nil { // dir was just recovered, and only Examine sets s.Source
 		s, _ = recovery.Examine(dir)
 	}
 	if s.Source != nil && backup.NeedsDatabase(s.Source) {

@@ -26,7 +26,8 @@ func isBackup(path string) bool {
 }
 
 // inspectBackup verifies the source at path, and prints the states that it can restore. If writes
-// is set, it prints the source's writes instead; see printWrites for who.
+// is set, it prints the source's writes instead. If who is set too, each write is printed with the
+// name of the token that made it.
 func inspectBackup(g *cli.Globals, c *cobra.Command, path string, writes, who bool) error {
 	p := cli.StartProgress(c, "verifying")
 	var source *backup.Source
@@ -87,8 +88,8 @@ func printSource(out io.Writer, s *backup.Source) {
 }
 
 // printWrites prints a line for each executed write. If who is set, the line includes the name of
-// the token that made the write, which every request carries in Identity.Scope. printWrites leaves
-// output errors to Globals.checkOutput.
+// the token that made the write, from the request's Identity.Scope. printWrites does not return
+// errors of writing the output, because Globals.checkOutput reports them.
 func printWrites(g *cli.Globals, c *cobra.Command, s *backup.Source, who bool) error {
 	lines := bufio.NewWriter(c.OutOrStdout())
 	defer lines.Flush()
@@ -142,9 +143,10 @@ func (w *write) printJSON(out io.Writer, who bool) error {
 	}{w.index, formatWriteID(w.index, w.number), w.formatTime(), writer, w.operation, texts, encoding})
 }
 
-// describeWrite returns the operation of a request, and the names that it changes. service is
-// backup.Origin.Service. The operation is "" for a request that changes no user's data, such as a
-// keepalive or a request that is internal to the cluster.
+// describeWrite returns the operation of a request, and the names of the objects that it changes,
+// such as keys. service names the application whose log holds the request (backup.Origin.Service).
+// The operation is "" for a request that changes no user's data, such as a keepalive or a request
+// that is internal to the cluster.
 func describeWrite(a *cli.App, service string, r *api.Request) (operation string, names []string) {
 	if r.Kind == api.SettingsCommand {
 		if change, err := api.DecodeSettings(r.Command); err == nil && !change.IfUnset {
@@ -159,18 +161,20 @@ func describeWrite(a *cli.App, service string, r *api.Request) (operation string
 	case service == "log":
 		return application.Propose.Name, nil
 	case a.DescribeWrite != nil && (service == "drystone" || service == ""):
-		// The directories of older releases do not name their service.
+		// If service is "", the directory comes from an older release, which did not record its service.
+		// Try to decode the command as one of the store. If that finds no write, treat it as a service's.
 		if operation, names = a.DescribeWrite(r.Command); operation != "" || service != "" {
 			return operation, names
 		}
 	case service == "drystone" && a.Name != service:
-		return "write", nil // a service's binary does not contain the store
+		// This binary is a service, which lacks the code to decode the store's commands.
+		return "write", nil
 	}
 	return application.OperationName(r.Command), nil
 }
 
-// formatNames formats the last field of a line: "-" for no name, and several names with spaces
-// between them.
+// formatNames formats the names that a write changes, separated by spaces, as the last field of its
+// line of output. It returns "-" if there are none.
 func formatNames(names []string) string {
 	var fields []string
 	for _, name := range names {

@@ -20,7 +20,7 @@ import (
 // would overwrite the last copy of the data. So before backup replaces the file of another cluster,
 // it keeps that file under a second name.
 
-// clusterID matches the IDs that may become part of a file name.
+// clusterID matches the cluster IDs that are safe to use in a file name.
 var clusterID = regexp.MustCompile(`^[0-9a-f]{1,64}$`)
 
 // formerFile is a file that a backup is about to replace, and that may be another cluster's backup.
@@ -55,7 +55,8 @@ func findFormerFile(path, cluster string) *formerFile {
 	return &formerFile{path: path, cluster: source.Cluster}
 }
 
-// describe returns a noun phrase for messages.
+// describe returns a description of the file for messages, such as "the backup of another cluster
+// (ID)".
 func (f *formerFile) describe() string {
 	if f.readErr != nil {
 		return fmt.Sprintf("a file that may be another cluster's backup (%s)", words.File(f.readErr))
@@ -87,16 +88,18 @@ func (f *formerFile) keep() (string, error) {
 		}
 		name = fmt.Sprintf("%s.%d", first, number)
 	}
-	// Chmod fails only for another user's file, or on a file system without modes. Neither is a reason
-	// to go without a backup, because the content is no more exposed than before.
+	// Ignore an error of Chmod, as for another user's file or on a file system without modes. The
+	// content is then no more exposed than before, so the new backup should still be saved.
 	_ = os.Chmod(name, 0o600)
 	return name, syncParent(name)
 }
 
-// duplicate creates name with the file's content. It prefers a hard link, which needs neither disk
-// space nor read permission. But it prefers a copy if the file is readable and its mode is not
-// 0600, because keep sets that mode on name, and a link would change the mode of the file's other
-// names too. Each method is the fallback for the other.
+// duplicate creates name with the file's content, as a hard link or as a copy. If one method fails,
+// it tries the other.
+//
+// A link needs neither disk space nor read permission, so it comes first if the file has mode 0600
+// or f.readErr is set. Otherwise a copy comes first: keep sets the mode of name to 0600, and
+// through a link that would change the mode of the original file too.
 func (f *formerFile) duplicate(name string) error {
 	info, err := os.Stat(f.path)
 	if err != nil {
@@ -106,7 +109,8 @@ func (f *formerFile) duplicate(name string) error {
 		return nil
 	}
 	err = copyToNewFile(f.path, name)
-	if err != nil && os.Link(f.path, name) == nil { // the disk may lack the space for a copy
+	// A link may still work if the disk has no space for a copy.
+	if err != nil && os.Link(f.path, name) == nil {
 		return nil
 	}
 	return err
@@ -127,7 +131,8 @@ func copyToNewFile(from, to string) error {
 	if _, err := io.Copy(target, source); err != nil {
 		return err
 	}
-	// Commit would replace a file that has appeared meanwhile, so claim the name first.
+	// target.Commit would overwrite a file that another process has created at this name meanwhile.
+	// Creating the name exclusively first detects that.
 	claim, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -140,8 +145,8 @@ func copyToNewFile(from, to string) error {
 	return nil
 }
 
-// isDuplicate reports whether name is a regular file with the content of path. A symbolic link does
-// not count, because it may lead to path.
+// isDuplicate reports whether name is a regular file with the same content as path. A symbolic link
+// does not count: it may point to path, which is about to be replaced.
 func isDuplicate(name, path string) bool {
 	a, errA := os.Lstat(name)
 	b, errB := os.Lstat(path)

@@ -23,8 +23,8 @@ const replayGCPercent = 40
 const backupDelay = "A write takes up to 5 s to reach a continuous backup."
 
 // ViewSource replays the source at path in memory, up to the --before flag of c, and so builds the
-// state that restore would produce. It returns that state's statemachine.Traits.View, and writes no
-// file. The error is a *cli.Failure.
+// state that restore would produce. It returns a frozen view of that state for an export (see
+// statemachine.Traits.View), and writes no file. The error is a *cli.Failure.
 func ViewSource(g *cli.Globals, c *cobra.Command, path string) (view any, _ error) {
 	r := &restoration{Globals: g, source: path, before: c.Flag("before").Value.String()}
 	before, err := r.readBefore(c)
@@ -76,8 +76,9 @@ func (r *restoration) replay(
 	if err != nil {
 		return nil, err
 	}
-	// An index beyond the source's end is an error here, not a warning. If the output is piped to
-	// import, the user would see a warning about a mistyped index only after the data was written.
+	// A --before index beyond the source's end is probably mistyped. restore only warns of it, but
+	// here it is an error: the output may be piped to `import`, which would write the data before the
+	// user sees a warning.
 	if before.Index > selection.Last.Index+1 {
 		return nil, cli.Errorf("%s does not reach index %d: it ends at %s", r.source, before.Index,
 			formatPosition(selection.Last)).WithNext("Check the index. %s", backupDelay)

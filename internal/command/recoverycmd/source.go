@@ -25,7 +25,7 @@ func openSource(path string, p *cli.Progress) (*backup.Source, error) {
 		}
 		nested := filepath.Join(path, "data")
 		if !nodeconfig.IsDataDir(path) && nodeconfig.IsDataDir(nested) {
-			path = nested // a node of a dev cluster
+			path = nested // a node of a dev cluster keeps its data in this subdirectory
 		}
 	}
 	return backup.Open(path, p.Add)
@@ -63,7 +63,8 @@ func formatPosition(p backup.Position) string {
 	return fmt.Sprintf("index %d (%s)", p.Index, p.Time.UTC().Format(backup.TimeFormat))
 }
 
-// formatRange formats the states that a range restores.
+// formatRange describes the states that can be restored from r, such as "any state from index 5 to
+// index 9".
 func formatRange(r *backup.Range) string {
 	if r.First.Index == r.Last.Index {
 		return "the state at " + formatPosition(r.Last)
@@ -75,7 +76,7 @@ func formatRange(r *backup.Range) string {
 	return "any state from " + first + " to " + formatPosition(r.Last)
 }
 
-// formatTornTail describes the incomplete last record of a subfolder.
+// formatTornTail returns the message for a continuous backup whose last record is incomplete.
 func formatTornTail(s *backup.Source) string {
 	return fmt.Sprintf("%s ends within a record, at offset %d. That is normal in a copy that was "+
 		"made while the node was writing. Any write after %s is missing.", s.Torn.File, s.Torn.Offset,

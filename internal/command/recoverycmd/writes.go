@@ -58,13 +58,13 @@ func writesOf(a *cli.App, service string, e *backup.Entry) (writes []write) {
 	return writes
 }
 
-// writeLister finds the writes that were executed. An attempt that was not executed must not be
-// listed: if the user gave it to --before, the restore would needlessly lose the writes between
-// that attempt and its retry.
+// writeLister lists the writes of a log that were executed. The log also has attempts that were not
+// executed, and were retried later. These must not be listed: if the user gave such an attempt to
+// --before, the restore would needlessly lose the writes between the attempt and its retry.
 //
-// No source records at which step a pipeline stopped, and a data directory does not record which
-// requests were refused. To find out, the lister replays the store's log, from the first entry that
-// needs it (see needsReplay).
+// A source does not always show what was executed. No source records at which step a pipeline
+// stopped, and a data directory does not record which requests were refused. In these cases (see
+// needsReplay) the lister replays the store's log to find out.
 type writeLister struct {
 	app      *cli.App
 	source   *backup.Source
@@ -81,8 +81,8 @@ type writeLister struct {
 func (l *writeLister) executed(e *backup.Entry) []write {
 	writes := writesOf(l.app, l.source.Service, e)
 	if !l.failed && (l.state != nil || slices.ContainsFunc(writes, l.needsReplay)) {
-		// Keep listing if the replay fails: an operator uses the list to find an entry that cannot be
-		// applied.
+		// If the replay fails, warn and continue without it. An operator may need this list to find the
+		// very entry that cannot be applied.
 		if err := l.replay(e); err != nil {
 			l.state, l.failed = nil, true
 			fmt.Fprintf(l.warnings, "warning: from index %d on, writes that were not executed may be "+
@@ -100,7 +100,8 @@ func (l *writeLister) executed(e *backup.Entry) []write {
 		return w.step >= steps[w.request]
 	})
 	if len(writes) > 0 {
-		// The earlier writes of the entry had no effect, so list this write as plain INDEX.
+		// List the first executed write as plain INDEX, and not as INDEX.N. Both select the same state,
+		// because any earlier writes of the entry were not executed.
 		writes[0].number = 0
 	}
 	return writes
@@ -111,7 +112,8 @@ func (l *writeLister) needsReplay(w write) bool {
 		l.source.Service == l.app.API.DataName()
 }
 
-// executedSteps returns how many steps of a write's request the replay has executed.
+// executedSteps returns how many steps of the request that contains w were executed in the replay.
+// A request that is not a pipeline has one step.
 func (l *writeLister) executedSteps(w write) int {
 	switch result, executed := l.results[w.request]; {
 	case !executed:

@@ -82,8 +82,9 @@ func adviseUnready(g *cli.Globals, r readiness) string {
 	return "See the node's log, or run `drystone status` for the whole cluster."
 }
 
-// probeNode chooses the node to check, and requests its readiness. In a container, it prefers the
-// node that runs there to endpoints from the environment, which are meant for other commands.
+// probeNode chooses the node to check, and requests its readiness. In a container without
+// --endpoints, it checks the node that runs in that container. It then ignores endpoints set in the
+// environment, which are meant for other commands.
 func probeNode(
 	ctx context.Context, g *cli.Globals, parse ArgsParser, hasEndpointsFlag bool,
 ) (readiness, error) {
@@ -162,8 +163,9 @@ func dialAddress(listen string) (string, error) {
 }
 
 // localProbeTLS returns the TLS configuration for a probe of the local node. Without --ca it does
-// not verify the certificate, like a probe of the kubelet: the request has no secret, and stays on
-// this machine. If the node requires a client certificate, its peer certificate serves as one.
+// not verify the node's certificate, just as a Kubernetes probe does not. That is safe because the
+// request has no secret, and stays on this machine. If the node requires a client certificate, the
+// probe presents the node's own peer certificate.
 func localProbeTLS(g *cli.Globals, files certs.Files) (*tls.Config, error) {
 	if files.ClientCA != "" && g.TLS.Cert == "" {
 		node := nodeTLS{files: files}
@@ -186,7 +188,8 @@ func askReadiness(ctx context.Context, url string, c httpclient.Credentials) rea
 		return readiness{Endpoint: url, Reason: httpclient.FormatError(err)}
 	}
 	defer reply.Body.Close()
-	// A read error needs no check: the code below reports a truncated body as not from a node.
+	// Ignore a read error. It leaves a truncated body, which the code below reports as a response that
+	// is not from a node.
 	body, _ := io.ReadAll(io.LimitReader(reply.Body, 64<<10))
 	if reply.StatusCode == http.StatusOK && string(body) == "ok\n" {
 		return readiness{Endpoint: url, Ready: true}

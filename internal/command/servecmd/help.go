@@ -7,7 +7,8 @@ import (
 )
 
 // groupFlags sorts the flags of serve by topic, for the help and the manual. Within a topic, the
-// flags that more users need come first. A service lacks some of the flags.
+// most commonly needed flags come first. The serve command of a service does not have all of the
+// flags named here.
 func groupFlags(c *cobra.Command) {
 	manual.GroupFlags(c, "Everyday flags",
 		"id", "cluster", "dir", "http", "port", "resp", "certs", "config")
@@ -29,5 +30,5 @@ func groupFlags(c *cobra.Command) {
 	manual.GroupFlags(c, "Tuning",
 		"resp-wait", "heartbeat", "election", "disk-timeout", "snapshot-entries", "snapshot-bytes",
 		"trailing-bytes", "segment-bytes", "engine")
-	manual.HideGlobalFlags(c) // only clients use them
+	manual.HideGlobalFlags(c) // the global flags concern only client commands
 }

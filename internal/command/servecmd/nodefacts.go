@@ -18,12 +18,12 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// servePlan holds the settings of a node that serve needs to write advice after the node has
-// failed.
+// servePlan holds the node's settings from which serve composes its advice to the user if the node
+// fails.
 type servePlan struct {
 	app           *cli.App
 	id            uint64
-	members       map[uint64]string // peer addresses by ID; only a joining node may be absent
+	members       map[uint64]string // peer addresses by ID; may lack this node if it joins
 	join          []string          // peer addresses through which the node joins
 	dir           string
 	peerListen    string
@@ -98,9 +98,9 @@ func (p *servePlan) showCommand(address string) string {
 		"?consistency=stale'"
 }
 
-// nodeCredentials returns the TLS settings with which serve calls the peer ports and the HTTP ports
-// of nodes while its own node, whose ID is id, is not running. They are empty if that node has no
-// usable peer certificate.
+// nodeCredentials returns TLS settings for calling nodes in the name of the local node id, without
+// running that node. The first result is for peer ports, and the second for HTTP ports. Both are
+// empty if the local node has no usable peer certificate.
 func (t *nodeTLS) nodeCredentials(id uint64) (*transport.Security, httpclient.Credentials) {
 	if t != nil && t.files.SecuresPeers() {
 		if k, err := certs.Open(certs.Config{Files: t.files, Node: id}); err == nil {

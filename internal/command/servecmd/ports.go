@@ -26,7 +26,8 @@ func (s *running) listen(ctx context.Context, c *server.Config) (err error) {
 	r := &s.plan.RESP
 	c.NewRESP = s.app.RESP
 	c.RESPWait = r.Wait
-	c.Hosts = append(c.Hosts, r.Listen) // the address may contain a host name
+	// Add the address to the node's own names, in case it contains a host name.
+	c.Hosts = append(c.Hosts, r.Listen)
 	c.Node.AdvertiseRESP = s.plan.Advertised(r.Advertise, c.RESP.Addr().String())
 	if r.Sentinel == "" {
 		return nil

@@ -9,13 +9,14 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
 
-// loadStopTimeout replaces StopTimeout while the node is loading its data. No request is in
-// progress then, and the directory is consistent at any moment.
+// loadStopTimeout is how long stop waits for a node that is still loading its data. It can be much
+// shorter than StopTimeout, because no request is in progress then, and the data directory is
+// consistent at any moment.
 const loadStopTimeout = time.Second
 
-// awaitStop lets the node keep serving until a majority of the voters is available without it, for
-// at most --stop-wait. If a second signal arrives meanwhile, awaitStop returns that signal at once.
-// Otherwise it returns nil.
+// awaitStop delays the shutdown until the other voters can form a majority without this node, for
+// at most --stop-wait. The node keeps serving meanwhile. If a second signal arrives, awaitStop
+// returns that signal at once. Otherwise it returns nil.
 func (s *running) awaitStop(signals <-chan os.Signal, signalledAt time.Time) os.Signal {
 	ctx, cancel := context.WithTimeout(context.Background(), s.stopWait)
 	defer cancel()
@@ -36,7 +37,7 @@ func stoppedImmediately(second os.Signal) error {
 	return cli.Errorf("stopped immediately by a second signal (%s); the log on disk is intact", second)
 }
 
-// stop shuts the node down gracefully, and logs the attributes in why as the reason. It stops
+// stop shuts the node down gracefully. why holds log attributes that give the reason. stop gives up
 // waiting for the shutdown at a second signal, and also after a timeout, because a disk may hang.
 func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...any) error {
 	what, limit := "rejecting new requests, and finishing those in progress",
@@ -60,7 +61,7 @@ func (s *running) stop(signals <-chan os.Signal, signalledAt time.Time, why ...a
 	if sig := awaitSecondSignal(signals, signalledAt, doneOrTimeout(stopped, limit)); sig != nil {
 		return stoppedImmediately(sig)
 	}
-	if err := s.Err(); err != nil { // the node had failed when the signal arrived
+	if err := s.Err(); err != nil { // the node has failed, perhaps before the signal arrived
 		return exitError(s.advice, err)
 	}
 	s.log.Info("stopped")

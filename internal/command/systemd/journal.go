@@ -92,7 +92,7 @@ func NewHandler(w io.Writer, newHandler func(io.Writer) slog.Handler) slog.Handl
 	return h
 }
 
-// handler has one handler for each priority.
+// handler passes each record to the slog.Handler for the record's syslog priority.
 type handler [len(priorities)]slog.Handler
 
 func (h handler) Enabled(ctx context.Context, level slog.Level) bool {

@@ -16,8 +16,8 @@ const (
 	// extendInterval is the time between extensions of the start timeout.
 	extendInterval = 5 * time.Second
 
-	// extension is how long systemd waits for the next message after each extension. It equals
-	// systemd's default start timeout.
+	// extension is the time by which each EXTEND_TIMEOUT_USEC message extends the start timeout,
+	// counted from that message. It equals systemd's default start timeout.
 	extension = 90 * time.Second
 )
 
@@ -46,7 +46,7 @@ func TakeReadiness() func() error {
 
 func reportStart(ctx context.Context, started <-chan struct{}, send func(string) error) error {
 	for {
-		// If systemd misses one extension, the next one is still in time.
+		// Ignore an error: the next message, after extendInterval, still extends the timeout in time.
 		_ = send(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d\nSTATUS=loading its data", extension.Microseconds()))
 		select {
 		case <-started:
