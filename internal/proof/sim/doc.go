@@ -66,6 +66,7 @@
 //     is replaced.
 //   - Bounded Waste: a follower that makes no progress gets a bounded number of repeated messages
 //     and bytes, apart from a small allowance for each heartbeat.
+//   - Catch Up: a follower that needs a snapshot catches up behind a slow link, under load.
 //
 // # Properties of membership
 //
