@@ -58,8 +58,8 @@ func (i *Instance) isFullySupported(name string) bool {
 
 // querySupport executes a kindSupport query, which asks whether all members can execute command. If
 // they support every input of its operation, querySupport caches that answer under the current
-// Instance.epoch. The sender of the query cannot fill the cache, because the epoch may change
-// before the reply reaches it.
+// Instance.epoch. It does so itself, because the epoch may have changed by the time that the
+// query's sender gets the reply.
 func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 	reply := m.support(members, command)
 	if epoch := m.instance.epoch.Load(); epoch > 0 && reply[0] == fullySupported {
@@ -70,8 +70,8 @@ func (m *Machine) querySupport(members []uint64, command []byte) []byte {
 
 // support checks whether all members can execute command. The first byte of the reply is the
 // verdict, such as supported or unsupported. Members need only have the input fields that are
-// non-zero in this command, because its encoding omits zero fields. Likewise, their numbers need
-// only be wide enough for its values.
+// non-zero in this command, because its encoding omits zero fields. Likewise, a member's numeric
+// field need only be wide enough for the value in this command.
 func (m *Machine) support(members []uint64, command []byte) []byte {
 	d := codec.NewDecoder(command)
 	d.Byte()

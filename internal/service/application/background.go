@@ -88,8 +88,10 @@ func Submit(ctx context.Context, n Node, command []byte) {
 }
 
 // trySubmit makes one attempt to append a control command to the log. It first sends the command as
-// a query, which returns whether appending it would change nothing. On a node whose release is too
-// old to apply the log, that query fails, so the node never announces its release.
+// a query, which asks whether the command is redundant, and skips the append if so.
+//
+// That query fails on a node whose release is too old to apply the log. So such a node appends
+// nothing, not even the announcement of its release.
 func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

@@ -17,7 +17,7 @@ const (
 	kindHash                  // followed by a hashReport
 	kindComparison            // query: returns the comparisonStatus
 	kindNewer                 // query: which members have this operation and input field?
-	kindStart                 // runs releases.start; as a query, asks if that can be skipped
+	kindStart                 // see releases.start; as a query, asks if the command is redundant
 	kindHold                  // followed by a bool, the new value of hold-upgrades
 )
 

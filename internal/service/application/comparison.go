@@ -18,7 +18,7 @@ import (
 // format.
 type comparison struct {
 	At     uint64            // Context.Op of the command that started it; 0 if there was none
-	Hash   uint64            // this node's state hash; 0 if unknown or in Machine.stateHash
+	Hash   uint64            // this node's hash; 0 if unknown, or if Machine.stateHash has it
 	Told   map[uint64]uint64 // the reported hashes, by node
 	Writes int               // the number of writes since the comparison started
 	Split  bool              // in the last complete comparison, no majority had the same hash
@@ -107,9 +107,10 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	case m.app.Hash == nil && len(ctx.Members) > 0 &&
 		m.Members.Told[ctx.Members[0]].Version != m.app.Version():
 		// This node is replaying a comparison that started while the members ran another release. This
-		// release's types may give the same state another hash, so the node computes no hash. An
-		// application with App.Hash is exempt: that hash does not depend on the types, and reveals a
-		// write that this release executes differently.
+		// release's types may give the same state another hash, so the node computes no hash.
+		//
+		// With App.Hash, the node does take part. That hash does not depend on the types, and it reveals
+		// a write that this release executes differently.
 	case m.app.Hash == nil && m.app.Freeze == nil &&
 		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
 	case m.app.Hash == nil && m.app.Freeze == nil:
@@ -123,8 +124,8 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 // nodes has the same state.
 func (m *Machine) Diverged() bool { return m.Compared.Split }
 
-// logSplit logs a message when the nodes have a majority with the same state again. wasSplit is the
-// previous value of comparison.Split.
+// logSplit logs a message when a majority of the nodes has the same state again, after a comparison
+// in which no majority did. wasSplit is the previous value of comparison.Split.
 func (m *Machine) logSplit(wasSplit bool) {
 	if m.log != nil && wasSplit && !m.Compared.Split {
 		m.log.Info("state hashes match again on a majority of the nodes")
@@ -139,7 +140,7 @@ const splitWarning = "the nodes have different states, and no majority agrees: a
 // nodes' states started. The hash depends only on the values in the state: it ignores which
 // pointers are shared, and fields that are zero (which another release may not have).
 type stateHash struct {
-	at      uint64        // comparison.At
+	at      uint64        // identifies the comparison; see comparison.At
 	results uint64        // replicated.Results when the comparison started
 	state   *exact.Frozen // nil once the computation has started
 	hash    atomic.Uint64 // 0 until the computation has finished

@@ -7,7 +7,7 @@ import "log/slog"
 type DetachedLog struct {
 	Log     any // the *drystone.Log, for the program
 	Loop    LogLoop
-	Machine *LogMachine // the one that drystone.OpenLog would use
+	Machine *LogMachine // the state machine that drystone.OpenLog would use
 	Stop    func()      // ends the loop
 }
 

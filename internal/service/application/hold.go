@@ -30,8 +30,9 @@ var HoldUpgrades = operation.Description{
 func (r *releases) setHold(encoded []byte) (reply []byte) {
 	d := codec.NewDecoder(encoded)
 	r.Held = d.Bool()
-	// A new cluster may still be waiting for all members to announce their releases before it
-	// chooses its state's version. End that wait: hold-upgrades needs a version to keep.
+	// A new cluster may still be waiting for all members to announce their releases before it chooses
+	// its state's version. End that wait, because hold-upgrades keeps the cluster at its current
+	// version, and so needs one to have been chosen.
 	r.start()
 	return strconv.AppendBool([]byte{replyResult}, r.Held)
 }

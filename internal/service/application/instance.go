@@ -76,9 +76,11 @@ func (i *Instance) Operations() (all []*operation.Description) {
 	return all
 }
 
-// parseInput converts a JSON input to the operation's command or query. It refuses an input that
-// this release cannot decode again. In the log, such a command would stop every node, or would be
-// refused now and executed by the release that fixes the type's UnmarshalBinary.
+// parseInput converts a JSON input to the operation's command or query.
+//
+// It refuses an input that this release can encode but not decode, as with a faulty UnmarshalBinary
+// method. Such a command must not enter the log. It would either stop every node, or be refused now
+// and then executed when a release with the fix replays the log.
 func (a *App) parseInput(o *Operation, json []byte) ([]byte, error) {
 	in := o.input.New()
 	if err := jsonvalue.Read(json, in); err != nil {
@@ -93,7 +95,8 @@ func (a *App) parseInput(o *Operation, json []byte) ([]byte, error) {
 	return encoded, nil
 }
 
-// inputError is an error of parseInput whose Refusal the gateway sends in place of bad_json.
+// inputError is an error of parseInput that has its own refusal. The gateway sends that refusal
+// instead of the usual error for an invalid input, bad_json.
 type inputError struct{ refusal *operation.Refusal }
 
 func (e *inputError) Error() string { return e.refusal.Detail }

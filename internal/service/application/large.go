@@ -9,14 +9,15 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
-// Writes wait while the plain Go maps and slices of a state are copied. So the node's status names
-// such a collection if it has largeElements or more, and the node avoids a slow copy whose only
-// purpose is to compare states.
+// Writes are blocked while the node copies the plain Go maps and slices of a state, unlike its
+// drystone.Maps. So the node's status warns of a map or slice with largeElements or more. And if a
+// copy is slow, the node makes none just to compare states.
 const (
 	largeElements = 100_000
 
-	// From this copy time on, a leader starts comparisons of the writes' results alone. From twice
-	// that time on, a node takes no part in a comparison of whole states.
+	// If a copy takes slowCopyTime or longer, a leader starts comparisons that cover only the writes
+	// and their results, and not the state. If it takes twice as long, a node also takes no part in a
+	// comparison of whole states.
 	slowCopyTime = 25 * time.Millisecond
 )
 
@@ -54,7 +55,7 @@ func (m *Machine) LargestPlain() (path string, elements int) {
 			}
 		case reflect.Map, reflect.Slice:
 			if v.Type().Elem().Kind() == reflect.Uint8 && v.Kind() == reflect.Slice {
-				continue // bytes are one value
+				continue // a []byte counts as one value, not as a collection
 			}
 			if v.Len() > elements {
 				path, elements = at, v.Len()

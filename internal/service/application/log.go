@@ -23,9 +23,9 @@ type LogMachine struct {
 	Loop LogLoop
 	// IsFreeing reports whether a command adds no data. It may be nil.
 	IsFreeing func(command []byte) bool
-	// Views returns the Views that track the loop's frozen states, or nil if the loop uses Entry.Save
-	// instead of Entry.Freeze. The program chooses between the two before its loop begins, but after
-	// the node has started. So a result of nil is final only within LogLoop.Run.
+	// Views returns the set of the loop's frozen states, or nil if the loop uses Entry.Save instead of
+	// Entry.Freeze. The program may call Log.UseFreeze after the node has started, until its loop
+	// begins. So a result of nil can be trusted only within LogLoop.Run.
 	Views func() *Views
 
 	results    uint64        // running hash of all commands and their results
@@ -59,8 +59,8 @@ type LogTask struct {
 	Freeze   func(write func(io.Writer) error)
 	Position func(reply []byte) []byte
 
-	// Fail, unless nil, receives the error of an Entry.Fail within the loop's body, which then does
-	// not stop the node. Deliver calls it before it returns.
+	// If Fail is not nil, a call of Entry.Fail within the loop's body does not stop the node. Instead,
+	// Deliver passes the error to Fail before it returns.
 	Fail func(error)
 }
 
@@ -99,7 +99,7 @@ var Batch = operation.Description{
 		return api.EncodeList(commands), nil
 	},
 	FormatResult: func(reply []byte) ([]byte, *operation.Refusal) {
-		var results []string // a nil []byte would be null
+		var results []string // not [][]byte, because JSON encodes a nil []byte as null
 		for item := range api.ListItems(reply) {
 			results = append(results, base64.StdEncoding.EncodeToString(item))
 		}
@@ -202,7 +202,7 @@ func (s logSnapshot) Discard() { statemachine.Discard(s.content) }
 func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 	written, err := s.content.WriteTo(to)
 	if err == nil {
-		err = s.machine.mistake.snapshotError() // the program may still have been writing
+		err = s.machine.mistake.snapshotError() // a late write by the program spoils the snapshot
 	}
 	if err == nil {
 		s.machine.savedBytes.Store(uint64(written - resultsBytes))
@@ -240,8 +240,9 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	if _, err := io.ReadFull(from, results[:]); err != nil {
 		return err
 	}
-	// Reading to the end verifies the checksums. The loop must not see part of a damaged snapshot,
-	// because a repaired node may continue with the first entry of the log.
+	// Read the whole snapshot first, which verifies its checksums. The loop must not see part of a
+	// damaged snapshot: after a repair, the node may continue with the first entry of the log, and no
+	// further Restore would replace the partial state.
 	state := &chunkBuffer{}
 	size, err := io.Copy(state, from)
 	if err != nil {

@@ -65,7 +65,7 @@ const timerBackoff = time.Minute
 func (m *Machine) Traits() statemachine.Traits {
 	return statemachine.Traits{
 		Hashing: statemachine.Hashing{Hash: m.Hash, Diverged: m.Diverged},
-		// The application's timer may compare dates with Context.Now.
+		// UsesWallClock is set because the application's timer may compare dates with Context.Now.
 		Expiry:  statemachine.Expiry{Due: m.Due, Expire: m.Expire, UsesWallClock: true},
 		Quota:   statemachine.Quota{Measure: m.Measure},
 		Prescan: statemachine.Prescan{Prefix: panicPrefix, Visit: m.Foresee},
@@ -241,7 +241,8 @@ func (m *Machine) MustWait(encoded []byte) (wait bool) {
 // Due returns the log time, in milliseconds, at which the timer runs next, or 0 if it is not set.
 func (m *Machine) Due() uint64 { return uint64(m.due.Milliseconds()) }
 
-// Expire runs the application's timer when it is due. Like a command, the timer run uses an op.
+// Expire runs the application's timer when it is due. Like a command, the timer run advances the
+// cluster's op counter by one.
 func (m *Machine) Expire(ctx *statemachine.Context) statemachine.Outcome {
 	m.tryTimer(ctx.WithOp(ctx.Op + 1))
 	return statemachine.Outcome{ExtraOps: 1}

@@ -92,7 +92,7 @@ func (w *lentWriter) revoke(mistake *Mistake) {
 type snapshotLoop struct {
 	LogLoop
 	hasReply bool
-	err      error // the error that the loop passed to Entry.Fail, or nil
+	err      error // has the text of the error that the loop passed to Entry.Fail; nil if none
 }
 
 func (l *snapshotLoop) Deliver(task LogTask) []byte {
@@ -102,9 +102,10 @@ func (l *snapshotLoop) Deliver(task LogTask) []byte {
 	return reply
 }
 
-// judgeSave checks the loop's response to an entry with Save, to which the loop wrote the given
-// number of bytes. It returns a snapshot that fails if the loop called Entry.Fail, or if it replied
-// and wrote nothing. Otherwise isEmpty reports whether the loop wrote nothing.
+// judgeSave checks the loop's response to an entry with Save. written is the number of bytes that
+// the loop wrote. If the loop called Entry.Fail, or replied as if to a command and wrote nothing,
+// failed is a snapshot whose WriteTo fails. Otherwise failed is nil, and isEmpty reports whether
+// the loop wrote nothing.
 func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty bool) {
 	switch {
 	case l.err != nil:
@@ -115,10 +116,10 @@ func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty boo
 	return nil, written == 0
 }
 
-// probe delivers an entry with both Save and Freeze to a loop that has written nothing to Save. If
-// the loop provides a state through Freeze, the state is not empty, and the program has omitted
-// Log.UseFreeze. probe then returns a snapshot that fails. Otherwise it returns the results of
-// judgeSave.
+// probe finds out why the loop has written nothing to Save: its state may be empty, or it may
+// expect Entry.Freeze although the program has not called Log.UseFreeze. probe delivers an entry
+// with both Save and Freeze. If the loop provides a state through Freeze, probe returns a snapshot
+// that fails. Otherwise it returns the results of judgeSave.
 func (m *LogMachine) probe(to io.Writer) (failed io.WriterTo, isEmpty bool) {
 	loop, lent := &snapshotLoop{LogLoop: m.Loop}, &lentWriter{to: to}
 	var write func(io.Writer) error

@@ -10,10 +10,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
-// A release that fixes a panic would execute the write that panicked when it replays the log,
-// unless the log has reports of that panic from a majority (panics.go). So a node tries hard not to
-// drop a report. It sends many reports at a time, refuses its callers' writes while too many
-// reports are waiting, and sends the remaining reports before it stops.
+// A write that panicked must never take effect. But a later release that fixes the panic would
+// execute the write when it replays the log, unless a majority of the nodes has reported the panic
+// in the log (panics.go). So a node tries hard not to drop a report. It sends many reports at a
+// time, refuses its callers' writes while too many reports are waiting, and sends the remaining
+// reports before it stops.
 
 const (
 	concurrentReports = 1024 // reports that are sent together can share log entries
@@ -95,8 +96,9 @@ func (q *panicQueue) report(ctx context.Context, n Node, node uint64) {
 	}
 }
 
-// beginStop makes the node refuse writes if a step has panicked recently. The node goes on serving
-// for a moment after its last reports, and a write could otherwise panic in that time.
+// beginStop is called when the node begins to stop. If a step has panicked recently, it makes the
+// node refuse writes. The node goes on serving for a moment after it has sent its last panic
+// reports, so a write that panicked in that time would never be reported.
 func (q *panicQueue) beginStop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,8 +121,9 @@ func (q *panicQueue) reportLast(ctx context.Context, n Node, node uint64) {
 	q.report(ctx, n, node)
 }
 
-// refuseWrite returns the error for a caller's write if the node might be unable to report its
-// panic, and otherwise nil.
+// refuseWrite returns a refusal for a caller's write if the node could not be sure to report a
+// panic of that write: the node is stopping after a recent panic, or has too many unsent reports.
+// Otherwise it returns nil.
 func (q *panicQueue) refuseWrite() *operation.Refusal {
 	switch {
 	case q.isClosed.Load():

@@ -43,7 +43,7 @@ func decodePanicReport(command []byte) (panicReport, bool) {
 	if len(command) < len(panicPrefix) || string(command[:len(panicPrefix)]) != panicPrefix {
 		return panicReport{}, false
 	}
-	var r panicReport // declared here because it is allocated
+	var r panicReport // declared after the check, so that other commands cause no allocation
 	err := panicReportType.Decode(command[len(panicPrefix):], &r)
 	return r, err == nil
 }

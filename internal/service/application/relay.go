@@ -9,14 +9,15 @@ import (
 // WriteTo copies the bytes to a destination. Only the goroutine of WriteTo calls the destination,
 // so the function's writes can be made to fail even while the destination blocks.
 //
-// It uses no channel, because a cleanup may release it from outside a testing/synctest bubble.
+// It uses no channel, because a channel that was made in a testing/synctest bubble cannot be used
+// outside it, and the cleanup that Views.freeze registers runs outside.
 type relay struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	buffer  []byte // at most chunkBytes
 	failure error  // if not nil, all further writes fail with it
-	ended   bool   // the function has returned, or is no longer waited for
-	result  error  // the error that the function returned
+	ended   bool   // the function of Entry.Freeze has returned, or was given up on
+	result  error  // the error that the function of Entry.Freeze returned
 }
 
 func newRelay() *relay {
@@ -51,7 +52,7 @@ func (r *relay) fail(err error) {
 	r.changed.Broadcast()
 }
 
-// end records the function's result. Only the first call counts.
+// end records the result of the function of Entry.Freeze. Only the first call counts.
 func (r *relay) end(result error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,9 +91,9 @@ func (r *relay) WriteTo(to io.Writer) (written int64, err error) {
 	}
 }
 
-// take waits until the buffer has bytes, returns it, and makes empty the new buffer. Once the
-// function of Entry.Freeze has failed, or has ended and left no bytes, take returns no bytes and
-// the function's result.
+// take waits until the buffer has bytes, and returns the buffer. The argument, an empty slice,
+// becomes the new buffer. Once the function of Entry.Freeze has failed, or has ended and left no
+// bytes, take returns no bytes and the function's result.
 func (r *relay) take(empty []byte) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -34,8 +34,8 @@ var releaseType = mustType[release]()
 
 // features describes the operation's input type as a list of strings: the kind of the type, and the
 // name and kind of each field, as package exact encodes them. Another release can decode every
-// input of this operation only if its own list contains all these strings. That is not sufficient:
-// see shapes.go.
+// input of this operation only if its own list contains all these strings. Its types must also be
+// wide enough, which shapes.go checks.
 func (o *Operation) features() []string {
 	return append([]string{o.input.Kind()}, o.input.Fields()...)
 }
@@ -71,8 +71,9 @@ type releases struct {
 	// Begun holds the features that the cluster has enabled, by operation name. It also holds the
 	// input shapes (shapes.go) that the members had announced when the features were enabled.
 	Begun map[string][]string
-	// Known holds the features that calls may use now: Begun, without those that a member lacks,
-	// for example after a rollback. It is nil until a new cluster has chosen its initial version.
+	// Known holds the features that calls may use now. These are the enabled features (Begun), except
+	// any that a member lacks, for example because it was rolled back to an older release. Known is
+	// nil until a new cluster has chosen its initial version.
 	Known map[string][]string
 	// Common is the version to upgrade the state to: the highest that all members have supported at
 	// the same time. It is 0 until a new cluster has chosen its initial version.
@@ -150,7 +151,9 @@ func (r *releases) updateFeatures(members []uint64) {
 	if !first {
 		r.Known = intersect(r.Begun, announced)
 		if r.Held && r.Begun != nil && !hasShapes(r.Begun) {
-			addShapes(r.Begun, announced) // hold-upgrades was set under drystone 0.12 or older
+			// Begun has no shapes if hold-upgrades was set under drystone 0.12 or older, which announced
+			// none. The hold keeps the code below from adding them, so add them here.
+			addShapes(r.Begun, announced)
 		}
 	}
 	if len(announced) == 0 || first && !all && !r.Hasty || !first && (!all || r.Held) {

@@ -9,8 +9,9 @@ import (
 
 // The first byte of a reply shows whether the JSON after it is a result or a refusal.
 //
-// A node keeps the replies to writes for deduplication, and its state hash covers them. So the
-// refusals that Machine.Apply can return must keep their exact wording in every release.
+// A node keeps the replies to writes in its deduplication table, and the node's state hash covers
+// that table. So the refusals that Machine.Apply can return must keep their exact wording in every
+// release.
 const (
 	replyResult = iota
 	replyRefusal

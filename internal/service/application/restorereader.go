@@ -23,8 +23,8 @@ var errLateRead = errors.New("Entry.Restore cannot be read after the loop's body
 type RestoreReader struct {
 	mu       sync.Mutex
 	from     *bufio.Reader
-	snapshot digest // the size and checksum of the bytes that the field from has fetched
-	read     int64  // how many bytes the loop, or the reader buffered, has read
+	snapshot digest // the size and checksum of the snapshot's bytes fetched so far
+	read     int64  // the bytes handed out, to the loop or to the reader from Buffered
 	revoked  bool
 
 	buffered *bufio.Reader // see Buffered; may be nil
@@ -33,8 +33,8 @@ type RestoreReader struct {
 // NewRestoreReader returns a reader of the program's part of a snapshot.
 func NewRestoreReader(from io.Reader) *RestoreReader {
 	r := &RestoreReader{}
-	// Existing programs may rely on Read returning fewer bytes than requested only at the end of a
-	// chunk of chunkBytes.
+	// Keep the buffer at chunkBytes. Existing programs may rely on Read returning fewer bytes than
+	// requested only at the end of a chunk of that size.
 	r.from = bufio.NewReaderSize(io.TeeReader(from, &r.snapshot), chunkBytes)
 	return r
 }
@@ -84,9 +84,11 @@ func (r *RestoreReader) WriteTo(to io.Writer) (int64, error) {
 //
 // A correct loop may skip bytes that it does not need, such as padding. So if the loop has left
 // bytes unread, Verify calls save to get the state that the loop has now. If the loop has read
-// nothing, that state must equal the snapshot. If the loop has read a part, the state may be
-// encoded in another order, so only the size is checked: the loop fails if its state is smaller
-// than the snapshot by half of the unread bytes or more.
+// nothing, that state must equal the snapshot.
+//
+// If the loop has read a part, Verify compares only the sizes, because the loop may encode the same
+// state in another order. The check fails if the state has shrunk by at least half of the unread
+// bytes: with 100 bytes unread, by 50 bytes or more.
 func (r *RestoreReader) Verify(save func(io.Writer) error) error {
 	r.mu.Lock()
 	r.revoked = true

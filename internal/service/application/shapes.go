@@ -8,9 +8,10 @@ import (
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
-// The features of an operation name the fields of its input, but not the struct that each field is
-// in, the width of a number or the length of an array. So a release also announces the exact.Shape
-// of each write's input, and a write enters the log only if it fits the shapes of all members.
+// An operation's features (Operation.features) list the fields of its input. They do not show which
+// struct each field is in, the width of a number or the length of an array. So a release also
+// announces the exact.Shape of each write's input, and a write enters the log only if it fits the
+// shapes of all members.
 //
 // A release announces a shape as an extra key of release.Operations, with an empty list of
 // features. Nodes of drystone 0.12 and older store such a key, and otherwise ignore it. They
@@ -23,7 +24,8 @@ const shapePrefix = "shape of "
 // shapeKey returns the key that announces the shape of the operation's input.
 func (o *Operation) shapeKey() string { return shapePrefix + o.Name + " " + o.shape }
 
-// shapesIn returns the shapes of an operation's input that are among the keys of operations.
+// shapesIn returns the input shapes of the named operation. It takes them from the keys of
+// operations, a map like release.Operations.
 func shapesIn(operations map[string][]string, name string) (shapes []string) {
 	prefix := shapePrefix + name + " "
 	for key := range operations {
@@ -59,9 +61,9 @@ func addShapes(operations map[string][]string, announced []release) {
 // question, such as the input of one call, or every possible input.
 type shapeTest func(exact.Shape) bool
 
-// passes reports whether the test passes for every shape that operations holds for the named
-// operation. A shape that equals own passes without the test, and so does a shape that only a later
-// release of drystone can parse.
+// passes reports whether the test passes for every input shape that is recorded in operations for
+// the named operation. It skips a shape that equals own, the shape to compare with, and a shape
+// that only a later release of drystone can parse.
 func (test shapeTest) passes(operations map[string][]string, name, own string) bool {
 	return !slices.ContainsFunc(shapesIn(operations, name), func(text string) bool {
 		if text == own {
@@ -94,7 +96,8 @@ func (o *Operation) acceptsEveryInput(other exact.Shape) bool {
 	return len(changes.Refused) == 0 && len(changes.Split) == 0
 }
 
-// describeShapeMismatch is like describeMismatch, for the differences that only shapes show.
+// describeShapeMismatch is like describeMismatch, but compares the shapes of the members' inputs,
+// which show further differences, such as a narrower number.
 func (r *releases) describeShapeMismatch(members []uint64) string {
 	for _, member := range members {
 		for _, key := range slices.Sorted(maps.Keys(r.Told[member].Operations)) {

@@ -25,9 +25,9 @@ func (m *Machine) Measure() func(canceled func() error) (uint64, error) {
 }
 
 // SetHeapTight sets whether the node's heap lacks space for a further copy of the state. While
-// tight is true, the node takes no part in state comparisons that need a copy. It also takes no
-// checkpoint merely to shorten a future rollback, because a snapshot or a measurement may still
-// hold the previous checkpoint in memory.
+// tight is true, the node takes no part in state comparisons that need a copy. It also skips the
+// checkpoints that would only shorten a future rollback. Such a checkpoint could be a further copy,
+// because a snapshot or a measurement may still hold the previous one.
 func (m *Machine) SetHeapTight(tight bool) {
 	if m.heapTight = tight; tight && m.stateHash != nil && m.stateHash.state != nil {
 		m.stateHash = nil

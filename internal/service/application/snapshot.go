@@ -14,8 +14,8 @@ import (
 // format.
 type snapshotHeader struct {
 	replicated
-	Due  time.Duration // Machine.due
-	Hash uint64        // Machine.Hash
+	Due  time.Duration // the value of Machine.due
+	Hash uint64        // the result of Machine.Hash
 }
 
 var snapshotHeaderType = mustType[snapshotHeader]()
@@ -44,8 +44,8 @@ func (m *Machine) Snapshot() io.WriterTo {
 }
 
 // freeze returns a point-in-time view of the application's state. It first takes a checkpoint,
-// unless the last one is current. That releases the data that was deleted since the last
-// checkpoint, and lets the view share the checkpoint's copy of the state.
+// unless the last one is current, so that the view can share the checkpoint's copy of the state.
+// Replacing the old checkpoint also frees the data that was deleted since then.
 func (m *Machine) freeze() io.WriterTo {
 	if m.undo.header == nil || len(m.undo.steps) > 0 || m.app.UnderTest {
 		m.checkpoint()

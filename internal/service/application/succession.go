@@ -8,7 +8,7 @@ import "github.com/drystone-store/drystone/internal/core/statemachine"
 // that the old members reported, because the new members may have the same IDs and run other
 // releases.
 func (m *Machine) Succeed(ctx *statemachine.Context) []statemachine.Offer {
-	if m.fatal = m.checkSince(); m.fatal != nil { // first, as it needs the old members' releases
+	if m.fatal = m.checkSince(); m.fatal != nil { // before the old members' releases are dropped
 		panic(m.fatal)
 	}
 	m.Op = ctx.Rules().RestoredOp(m.Op, ctx.Op)

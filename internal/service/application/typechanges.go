@@ -50,14 +50,15 @@ func (a *App) stateChanges(old *App) exact.Changes {
 }
 
 // comparesContentWith reports whether nodes of this release and nodes of the old release compare
-// their states by Machine.ContentHash, as they do without App.Hash if their versions are equal.
+// their states by Machine.ContentHash. They do if this release has no App.Hash, and both have the
+// same version.
 func (a *App) comparesContentWith(old *App) bool {
 	return a.Hash == nil && a.Version() == old.Version()
 }
 
 // SplitsStateWithoutVersion reports whether this release has split a struct type of the state into
 // several types (see exact.Changes) without declaring a new version or App.Hash. The split changes
-// Machine.ContentHash, which its nodes then compare with the nodes of the old release.
+// Machine.ContentHash, so old and new nodes would seem to have diverged.
 func (a *App) SplitsStateWithoutVersion(old *App) bool {
 	return len(a.stateChanges(old).Split) > 0 && a.comparesContentWith(old)
 }

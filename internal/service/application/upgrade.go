@@ -100,8 +100,9 @@ func (m *Machine) checkSince() error {
 		"`status` shows a snapshot; then start this release", version, m.app.Name, m.app.Since)
 }
 
-// changedTypeAdvice follows the error for data that this release's types cannot hold. The node
-// cannot tell whether an older or a newer release has written the data.
+// changedTypeAdvice is appended to the error for stored data that this release's types cannot hold.
+// It begins with "If", because the node cannot tell whether an older or a newer release has written
+// the data.
 const changedTypeAdvice = "If this release is the newer one, it must keep that field and its " +
 	"type: start the previous release again, and see App.Since"
 

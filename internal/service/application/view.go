@@ -11,7 +11,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// releaseTimeout is how long a node that stops waits for a function of Entry.Freeze.
+// releaseTimeout is how long a stopping node waits for a function that the program passed to
+// Entry.Freeze to return.
 const releaseTimeout = 10 * time.Second
 
 var (
@@ -22,9 +23,9 @@ var (
 		"goroutine"}
 )
 
-// view is the state of a Log's program, frozen at one position. The view's function, write, is the
-// function that the program passed to Entry.Freeze. It is called exactly once, because it also
-// releases the transaction that it reads from.
+// view is the state of a Log's program, frozen at one position. "The view's function" is write,
+// which the program passed to Entry.Freeze. It must be called exactly once, even if the snapshot is
+// not needed, because it also releases the transaction that it reads from.
 type view struct {
 	write   func(io.Writer) error
 	head    []byte
@@ -94,7 +95,8 @@ type failingWriter struct{ err error }
 
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
-// Views holds the views whose function may not have returned yet. It is safe for concurrent use.
+// Views tracks the open views: the frozen states for which the program's write function may not
+// have returned yet. It is safe for concurrent use.
 type Views struct {
 	open   sync.Map // the keys are of type *view
 	closed atomic.Bool
@@ -117,14 +119,15 @@ func (all *Views) freeze(loop LogLoop, head []byte, mistake *Mistake) *viewSnaps
 		all.release(v)
 	}
 	s := &viewSnapshot{v, all}
-	// This is the last resort for a snapshot that is dropped without WriteTo or Discard.
+	// If the snapshot is dropped without WriteTo or Discard, release its view when it is garbage
+	// collected.
 	runtime.AddCleanup(s, func(v *view) { go all.release(v) }, v)
 	return s
 }
 
 // Abandon makes the writes of all open views fail, and waits until their functions have returned.
 func (all *Views) Abandon() {
-	for v := range all.open.Range { // all at once, because one function may wait for another
+	for v := range all.open.Range { // abandon all first: one function may be waiting for another
 		v.(*view).abandon()
 	}
 	for v := range all.open.Range {

@@ -50,16 +50,18 @@ func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) e
 // dryRun is a machine that only finds the op of a log's last command. Counting the entries would
 // not give that op, because a duplicate or a refused request gets no op.
 type dryRun struct {
-	// These interfaces are nil, and only supply the methods that dryRun does not define. Those methods
-	// are not called while entries are applied.
+	// These embedded interfaces are nil. They only make dryRun implement the methods that it does not
+	// define, which a dry run never calls.
 	statemachine.Machine
 	statemachine.External
 
-	goal    uint64  // the op of the application's position
-	replies records // the original replies, whose sizes decide when the deduplication table is full
+	goal uint64 // the op of the application's position
+	// replies holds the commands' original replies. The dry run needs them, because their sizes decide
+	// when the deduplication table is full.
+	replies records
 
 	snapshotOp uint64
-	results    uint64 // the hash in the snapshot, which statemachine.State checks
+	results    uint64 // the snapshot's hash of all results, which statemachine.State checks
 	op         uint64 // the op of the last command, or else of the snapshot
 }
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	segmentName = storage.JournalPrefix + "%016x"
-	frameHead   = 8 // length and checksum
+	frameHead   = 8 // the bytes of a frame's length and checksum
 
 	// A frame is padded to whole sectors, so that a torn write cannot damage the one before it.
 	sectorBytes = 4096
@@ -27,7 +27,7 @@ type journal struct {
 	segments []segment // oldest first
 	next     uint64    // the number of the next segment
 	file     disk.File // the last segment's file; nil if the next append begins a new segment
-	size     int64     // the size of file
+	size     int64     // the size of the open file, in bytes
 }
 
 type segment struct {

@@ -23,15 +23,15 @@ type Machine struct {
 	loop      application.LogLoop
 	isFreeing func(command []byte) bool
 
-	owner     string // the owner in the positions that this machine gives out
-	inherited string // the owner of a position that CheckLog keeps after a recovery, or ""
+	owner     string // the cluster ID and incarnation, which each new position records
+	inherited string // the owner of a position kept from before a recovery, or ""; see CheckLog
 	journal   *journal
 	views     application.Views
 	mistake   application.Mistake
 
-	at       position // the application's position, assuming that it stores each one it gets
+	at       position // the application's latest position, which it may not have stored yet
 	marked   position // the stored position, if it was discarded because of the restore mark
-	given    bool     // the application has called Entry.Position since at last changed
+	given    bool     // the application has called Entry.Position for the current position
 	unstored bool     // commands were delivered since the last Flush
 	replayed records  // the replies up to at.op, for the replay; nil once the replay is over
 
@@ -118,9 +118,11 @@ func (m *Machine) position([]byte) []byte {
 	return m.at.encode()
 }
 
-// Flush makes the application commit the commands since the last Flush. The Flush after a log's
-// first entries also empties a state that does not fit the log. It does so even if those entries
-// had no command, because the node may be the leader now.
+// Flush makes the application commit the commands since the last Flush.
+//
+// The first Flush for a log without a snapshot also empties the application's state if that does
+// not fit the log (see begin). It does not wait for the first command to do so, because the node
+// may already be the leader.
 func (m *Machine) Flush() {
 	if !m.begun {
 		m.Run(m.begin)
@@ -130,8 +132,9 @@ func (m *Machine) Flush() {
 	}
 }
 
-// store delivers a task in which the application must store its position, unless it has already
-// done so. It panics if the application has not called Entry.Position for the current position.
+// store delivers a task with Flush or Restore. By the end of that task, the application must have
+// fetched the current position with Entry.Position, in order to store it. If it has not, store
+// panics.
 func (m *Machine) store(task application.LogTask) {
 	task.Position = m.position
 	if m.loop.Deliver(task); !m.given {
@@ -142,7 +145,8 @@ func (m *Machine) store(task application.LogTask) {
 	m.unstored = false
 }
 
-// Query executes the Sync operation, after which the program may read its state.
+// Query executes the Sync operation. The program may read its state afterwards, so Query first
+// empties a state that does not fit the log (see begin).
 func (m *Machine) Query(*statemachine.Context, []byte) statemachine.Outcome {
 	if !m.begun {
 		m.Run(m.begin)

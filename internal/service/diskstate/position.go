@@ -55,7 +55,7 @@ func (r record) appendTo(b []byte) []byte {
 		r.reply)
 }
 
-// records are replies by op.
+// records maps the op of a command to the record of its reply.
 type records map[uint64]record
 
 // add adds encoded records, and returns the highest op among them.

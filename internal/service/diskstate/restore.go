@@ -14,9 +14,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// replaceWith makes the loop replace the application's state with the snapshot in from, which was
-// taken at op. It first writes the restore mark, and removes the mark only if the stream has not
-// failed and the loop has not ended.
+// replaceWith makes the loop replace the application's state with the snapshot that was taken at
+// op. It first writes the restore mark, a file that makes the next start discard the new position.
+// It removes the mark only if the stream has not failed and the loop has not ended.
 func (m *Machine) replaceWith(op uint64, from io.Reader) error {
 	restored := position{owner: m.owner, op: op}
 	if err := m.saveRestoreMark(restored.encode()); err != nil {

@@ -19,7 +19,7 @@ func (m *Machine) Snapshot() (whole io.WriterTo) {
 		head := binary.LittleEndian.AppendUint64(nil, m.results)
 		whole = m.views.Freeze(m.loop, head, &m.mistake)
 	})
-	m.hasWhole = true // a restored cluster saves such a snapshot as its first
+	m.hasWhole = true // the node may save this snapshot: a restored cluster does, as its first
 	return whole
 }
 
@@ -35,9 +35,9 @@ func (m *Machine) Reference() io.WriterTo {
 	return bytes.NewReader(binary.AppendUvarint(b, m.applied))
 }
 
-// Ahead reports whether the application has applied commands after op, which the node will replay.
-// It returns false for a position from before a recovery: that position may be ahead too, but the
-// log has lost those commands.
+// Ahead reports whether the application has already applied commands after op, which the node has
+// yet to replay. It returns false for a position from before a recovery: the log has lost the
+// commands by which that position is ahead, so they are never replayed.
 func (m *Machine) Ahead(op uint64) bool { return m.OwnsPosition() && m.fits(op) && m.at.op > op }
 
 func (m *Machine) fits(op uint64) bool { return m.begun || m.includes(op) }
@@ -60,7 +60,8 @@ func (m *Machine) Saved(op uint64) error {
 	return m.journal.removeUpTo(op)
 }
 
-// Restore is not called for a statemachine.External.
+// Restore always fails. The node calls RestoreAt instead, because the machine is a
+// statemachine.External.
 func (m *Machine) Restore(io.Reader) error { return errors.ErrUnsupported }
 
 // RestoreAt restores the machine from the snapshot that was taken at op. It replaces the
@@ -74,9 +75,9 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	var err error
 	if isReference {
 		if m.at.owner == "" {
-			// Take back the position if it was discarded because of the restore mark. Only a running node
-			// saves a reference, so the marked Restore has finished. It did so under release 0.13, which
-			// does not remove the mark.
+			// Open may have discarded the position because it equals the restore mark. Use it after all:
+			// only a running node saves a reference, so the marked Restore must have finished. The mark is
+			// left over from release 0.13, which does not remove it.
 			m.at = m.marked
 		}
 		op, err = m.checkReference(from)
@@ -100,7 +101,7 @@ func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 	switch err = errors.Join(err, d.End()); {
 	case err != nil:
 		return 0, err
-	case m.resumes(owner, op), m.resumes(m.owner, op): // the owners differ after a recovery
+	case m.resumes(owner, op), m.resumes(m.owner, op): // after a recovery, owner is not m.owner
 		return op, nil
 	}
 	cause := "the journal of replies is incomplete"

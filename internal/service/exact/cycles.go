@@ -12,8 +12,8 @@ type span struct {
 	length int
 }
 
-// visit identifies a span that is being written. known is how many references the Encoder had seen
-// when it began to write the span.
+// visit identifies a slice or Go map that is being written. known is how many references (pointer
+// targets and Go maps) the Encoder had seen when it began to write it.
 type visit struct {
 	span
 	known int
@@ -46,9 +46,9 @@ func nests(t reflect.Type) bool {
 	return reaches(t.Elem())
 }
 
-// acyclic calls write to encode a slice or Go map. It fails the encoding instead if the same slice
-// or Go map is being written already, and the Encoder has seen no new reference since. The value
-// then contains itself, and writing it would never end.
+// acyclic calls write to encode a slice or Go map, unless that would recurse forever. It would if
+// the same slice or Go map is being written already, and the Encoder has seen no new reference
+// since. acyclic then fails the encoding.
 func (e *Encoder) acyclic(t *Type, at unsafe.Pointer, length int, write func()) {
 	v := visit{span{met{at, t, false}, length}, len(e.met)}
 	if e.err == nil && e.open[v] {

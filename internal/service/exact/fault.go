@@ -10,8 +10,8 @@ import (
 // of fields deep.
 const maxFaultDepth = 8
 
-// fault finds out in which field an encoding or a decoding has failed. The fields add their names
-// while the traversal returns, so a traversal that succeeds keeps no path.
+// fault records in which field an encoding or a decoding has failed. The path is collected only
+// after a failure, as the recursion unwinds, so a traversal that succeeds keeps no path.
 type fault struct {
 	cause  error    // nil unless one value was rejected
 	fields []string // the fields that contain the value, from the innermost outwards

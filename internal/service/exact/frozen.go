@@ -9,10 +9,10 @@ import (
 
 // Frozen is a value as it was at one moment. It can be encoded while the original changes.
 //
-// Freezing copies the targets of pointers, and Go maps. It does not visit the values in a Map, so
-// pointers and Go maps within those values still refer to the originals. The methods that read a
-// Frozen redirect such references to the copies. So data that a Map's value shares with a field
-// outside the Map is still shared afterwards.
+// Freezing copies Go maps and the targets of pointers. It does not visit the values in a Map (a
+// drystone.Map), so pointers and Go maps within those values still refer to the originals. The
+// methods that read a Frozen redirect such references to the copies. So if a Map's value and a
+// field outside the Map share data, they still share it afterwards.
 type Frozen struct {
 	of     *Type
 	value  unsafe.Pointer
@@ -23,7 +23,8 @@ type Frozen struct {
 	Legacy bool
 }
 
-// extended precedes the kind of a stream that is not in the legacy format.
+// extended is the prefix of a stream's kind that marks the current format, as opposed to the format
+// of Frozen.Legacy.
 const extended = "+"
 
 // copies maps each original pointer target or Go map to its copy.
@@ -44,7 +45,7 @@ type copier struct {
 	lists map[span]reflect.Value // copies of the slices that may contain themselves
 
 	frozen  copies         // while thawing, the Frozen's copies; nil otherwise
-	affects map[*Type]bool // whether values of a type may refer to something in frozen
+	affects map[*Type]bool // by type: its values may refer to data that Freeze has copied
 }
 
 // Freeze returns the value at p as it is now. It takes as long as Copy.
@@ -65,9 +66,9 @@ func (t *Type) copyWith(c *copier, p unsafe.Pointer) reflect.Value {
 	return to
 }
 
-// Thaw returns a pointer to a copy of the value. Data that a Map and a field shared in the original
-// is shared in the copy too. To achieve that, and unlike Copy, Thaw rebuilds each Map whose values
-// may share data with a field.
+// Thaw returns a pointer to a copy of the frozen value. Unlike Copy, it preserves the sharing of
+// data between a Map's values and fields outside the Map. To do so, it rebuilds each Map whose
+// values may refer to such data.
 func (f *Frozen) Thaw() any {
 	c := &copier{frozen: f.copies, affects: map[*Type]bool{}}
 	copied := map[met]bool{}
@@ -86,13 +87,14 @@ func (f *Frozen) Thaw() any {
 }
 
 // keeps reports whether a pointer or Go map of type t is left as it is, instead of being copied.
-// That happens only while thawing, if type t cannot refer to any data that Freeze has copied. The
-// target of such a reference is then reached only through Maps. Copying it for a Map that is
-// rebuilt would end its sharing with a Map that is not rebuilt.
+// That happens only in Thaw, if type t cannot refer to any data that Freeze has copied.
+//
+// Such a reference is reached only through Maps, and Thaw rebuilds only some Maps. If it copied the
+// target for a rebuilt Map, that Map would no longer share the target with the others.
 func (c *copier) keeps(t *Type) bool { return c.frozen != nil && !c.affects[t] }
 
-// WriteTo writes the value for Type.Read. It fails if the value has a cycle that cannot be saved,
-// or a part that its own UnmarshalBinary refuses.
+// WriteTo writes the value in the format that Type.Read reads. It fails if the value has a cycle
+// that cannot be saved, or contains a type whose UnmarshalBinary refuses the type's own encoding.
 func (f *Frozen) WriteTo(to io.Writer) (int64, error) {
 	e := &Encoder{to: to, copies: f.copies, zoneRules: true, extended: !f.Legacy, readsBack: true}
 	return f.of.write(e, f.value)

@@ -12,7 +12,7 @@ import (
 //
 // A vertex from which no cycle can be reached gets a Merkle hash. Every other vertex gets a hash of
 // the vertices within cycleRounds steps of it, and the distinct hashes of these vertices are
-// summed. Duplicating a vertex changes neither a Merkle hash nor that sum.
+// summed. Replacing a shared vertex by two equal copies changes neither a Merkle hash nor that sum.
 
 // cycleRounds is how many steps along a cycle the hash of one vertex covers.
 const cycleRounds = 8

@@ -11,10 +11,10 @@ type Changes struct {
 	// Refused describes each change that may keep the other release from decoding a value, such as
 	// "the field To.City is missing".
 	Refused []string
-	// Split names each field that had the same struct type as another field, and has a different type
-	// in the other release. Merged names each field for which the reverse is true. Such a change
-	// alters Frozen.Hash. The values still decode as equal, unless those fields share a pointer or a
-	// Go map.
+	// Split names each field that shared its struct type with another field, but no longer does in the
+	// other release. Merged names each field that shares its struct type only in the other release.
+	// Both changes alter Frozen.Hash. The values still decode as equal, unless those fields share a
+	// pointer or a Go map.
 	Split, Merged []string
 }
 
@@ -37,7 +37,9 @@ type comparer struct {
 	queue    []partPair
 	seen     map[[2]int]bool
 
-	pairedFrom, pairedTo map[int]bool // the structs that have a counterpart already
+	// pairedFrom and pairedTo hold the indexes of the structs that were already matched with a struct
+	// in the other Shape.
+	pairedFrom, pairedTo map[int]bool
 }
 
 // partPair holds the types that the two releases have at the same place in a value, as indexes into

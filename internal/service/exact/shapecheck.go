@@ -39,7 +39,7 @@ type checker struct {
 	shape   Shape
 	fields  []storedField
 	targets []int            // the Shape index of each pointer target so far; see Decoder.met
-	own     map[string]*Type // the writer's types with an encoding of their own, by kind
+	own     map[string]*Type // by kind, the writer's types that have their own binary encoding
 	scratch map[string]primitive
 }
 
@@ -150,7 +150,8 @@ func (c *checker) rows(part *shapePart, length uint64) {
 	}
 }
 
-// checkKey refuses a key with a number that does not fit.
+// checkKey fails the check if a map key contains a number that does not fit its type in the Shape.
+// names lists the primitive types of the key's parts.
 func (c *checker) checkKey(names []string, text string) {
 	if len(names) == 1 && names[0] == "string" {
 		return

@@ -28,7 +28,8 @@ func (b *builder) location(t *Type, path string) error {
 	}
 	encode, decode := t.encode, t.decode
 	t.encode = func(e *Encoder, p unsafe.Pointer) {
-		if name := identity(p); e.graph != nil { // the call of identity also loads time.Local
+		// Always call identity, because it also makes package time load time.Local.
+		if name := identity(p); e.graph != nil {
 			e.text(name)
 		} else {
 			encode(e, p)
