@@ -22,8 +22,8 @@ const (
 // insertPlain inserts a job without Unique or Delay. It also works on the table of release 0.10.
 const insertPlain = `INSERT INTO {table} (stack, job, run_at) VALUES ($1, $2, $3)`
 
-// insertWithOptions counts a delay from clock_timestamp(). The result of now() would be the start
-// of the transaction, and not the time of the insert.
+// insertWithOptions inserts a job with Unique or Delay. It counts a delay from clock_timestamp(),
+// because now() is the start of the transaction, and not the time of the insert.
 const insertWithOptions = `
 	INSERT INTO {table} (stack, job, run_at, is_delay, unique_name, keep_ms)
 	VALUES ($1, $2, coalesce($3, clock_timestamp() + make_interval(secs => $4)), $5,

@@ -22,8 +22,8 @@ const (
 // row. With commits of 3 ms, it polls after about 4 ms. If the transaction is rolled back, it polls
 // after another 8, 16, 32 and 64 ms, and is then idle again.
 //
-// Further inserts do not shorten these waits. They may go to a table of the same name in another
-// database, and would then keep this relay polling without a pause.
+// Further inserts do not shorten these waits. The inserts may go to a table of the same name in
+// another database, and would then keep this relay polling in vain, without a pause.
 type poller struct {
 	table   tableName
 	inserts chan time.Time // the time of the first insert since the last poll began
@@ -84,8 +84,8 @@ func (p *poller) wait(ctx context.Context, moved int) {
 		p.backoff = 0
 		p.waitForInsert(ctx)
 	}
-	// The next poll covers all inserts that were reported so far, so consume a pending report, and
-	// expect its row.
+	// The next poll looks for the rows of all inserts that were reported so far. So consume a pending
+	// report now, and set backoff to note that a row is expected.
 	select {
 	case <-p.inserts:
 		p.backoff = max(p.backoff, p.commitWait)

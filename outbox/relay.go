@@ -20,9 +20,9 @@ const (
 	// errorBackoff is the wait after an error, if the relay has moved nothing.
 	errorBackoff = time.Second
 
-	// After the relay's context has ended, the relay may go on sending its batch for sendGrace. After
-	// the context or the lease has ended, it may go on deleting the batch's rows, marking them as
-	// invalid or giving them back for cleanupGrace.
+	// sendGrace is how long a relay may go on sending its batch after its context has ended.
+	// cleanupGrace is how long, after the context or the lease has ended, it may go on deleting the
+	// batch's rows, marking them as invalid or giving them back.
 	sendGrace    = time.Second
 	cleanupGrace = 5 * time.Second
 )
@@ -35,12 +35,12 @@ type Relay struct {
 	// Client needs a token that may write to all stacks in the table.
 	Client *client.Client
 
-	// Keep applies to a job that has no Unique of its own, and gets its row's ID as its unique name.
-	// It is how long drystone keeps that name after the job is due. Within that time, a row that is
-	// sent twice is enqueued once. So Keep must outlast the time that a row may stay in the table:
-	// Lease, a backlog, and any outage, partition or time during which the cluster is at its quota.
-	// Each kept name counts about 136 bytes towards the quota. Zero means an hour, and the maximum is
-	// ten years.
+	// Keep applies to jobs that have no Unique of their own. The relay gives such a job its row's ID
+	// as a unique name, and Keep is how long drystone keeps that name after the job is due. Within
+	// that time, a row that is sent twice is enqueued once. So Keep must outlast the time that a row
+	// may stay in the table: Lease, a backlog, and any outage, partition or time during which the
+	// cluster is at its quota. Each kept name counts about 136 bytes towards the quota. Zero means an
+	// hour, and the maximum is ten years.
 	Keep time.Duration
 	// Lease is the timeout of a batch, after which any relay retries its rows. Zero means 30 s.
 	Lease time.Duration
@@ -136,7 +136,7 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 			failures = errors.Join(failures, fmt.Errorf("stack %q: %w", stack, err))
 		}
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unauthenticated" {
-			break // the batches of the other stacks would only be claimed and given back
+			break // the other stacks would be refused too
 		}
 	}
 	return moved, failures
@@ -145,8 +145,8 @@ func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 // moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows. It gives back
 // the rows that remain, unless they may be the cause of the failure.
 func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved int, failures error) {
-	// Let the request outlive stop for a moment. A request that was canceled could still take effect,
-	// and its retry could then enqueue a job twice.
+	// When the context stop ends, give the request a moment to finish. A request that was canceled
+	// could still take effect, and its retry could then enqueue a job twice.
 	ctx, cancel := withGrace(stop, sendGrace, r.Lease)
 	defer cancel()
 	// Let the cleanup outlive the lease. Otherwise the confirmed rows of a batch that outlasts its

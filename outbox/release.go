@@ -24,8 +24,9 @@ func rowsToRelease(unconfirmed []row, err error, isStopped bool) []row {
 	small := slices.DeleteFunc(slices.Clone(unconfirmed), func(job row) bool {
 		return len(job.RawMessage) > largeJobBytes
 	})
-	// A proxy may close the connection at a large request, or fail to buffer it, and a slow connection
-	// may not carry it in time. Size is not the cause if the jobs were never sent.
+	// Find the failures that a large job may have caused. A proxy may close the connection at a large
+	// request, or fail to buffer it, and a slow connection may not carry it in time. Size is not the
+	// cause if the jobs were never sent.
 	isUnanswered := failure.Code == client.CodeNoAnswer && !errors.Is(err, client.ErrNotApplied)
 	isCutOff := isUnanswered || failure.Status == http.StatusRequestTimeout ||
 		failure.Status == http.StatusInternalServerError
@@ -46,7 +47,7 @@ func isLasting(refusal *client.Error) bool {
 	switch refusal.Code {
 	case "forbidden", "wrong_type":
 		return true
-	case "tls_required", "foreign_host": // another relay may have the right address
+	case "tls_required", "foreign_host": // another relay may use an address that the node accepts
 		return false
 	}
 	switch refusal.Status {

@@ -2,10 +2,10 @@ package outbox
 
 // The statements of a relay. tableName.expand replaces {table}.
 //
-// The statements' plans must use an index for a large table, whatever the statistics say. If
-// ANALYZE has last seen an empty table, as it usually has, PostgreSQL expects one row at any size.
-// It would then read all rows for min(stack), and compare all pairs of rows for a join. So the
-// statements avoid both constructs.
+// The statements' plans must use an index for a large table, whatever the statistics say. The table
+// was usually empty at the last ANALYZE, and PostgreSQL then expects one row, however large the
+// table has become. It would read all rows for min(stack), and compare all pairs of rows for a
+// join. So the statements avoid both constructs.
 
 // hasID selects the rows whose IDs are in the array $1. The subquery hides the array's length from
 // the planner, which would otherwise scan 30,000 rows rather than look up 128.
@@ -34,8 +34,9 @@ const listStacks = `
 	SELECT bytes, stack FROM "table size" LEFT JOIN "first rows" ON claim_at <= now()`
 
 // claimRows leases up to 128 rows of the stack $1 for $2 seconds, and stops after the row that
-// reaches 4 MiB. It returns their IDs, and the end of the lease in Unix microseconds. It keeps no
-// cursor, because transactions commit out of order.
+// brings the batch to 4 MiB. It returns their IDs, and the end of the lease in Unix microseconds.
+// It does not resume after the previous batch, because transactions commit out of order, so an
+// older row may appear later.
 //
 // The statement's commit waits for the disk even if synchronous_commit is off. That also flushes
 // the earlier commits that inserted the claimed rows, which a crash of the database could otherwise

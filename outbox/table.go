@@ -36,20 +36,23 @@ type claim struct {
 type row struct {
 	id              string
 	options         client.EnqueueOptions
-	json.RawMessage // its MarshalJSON encodes the row as only its job
+	json.RawMessage // the job; embedded, so that the row's JSON is just the job's
 }
 
 const cannotRead = "cannot read the outbox, whose jobs stay there"
 
-// text returns the SQL to send for a statement: with the table's name filled in, and preceded by
-// the comment that holds the size class.
+// text returns the SQL to send for a statement. It fills in the table's name, and prepends an SQL
+// comment with t.sizeClass, so that a driver prepares the statement again after the table has
+// grown.
 func (t *table) text(statement string) string {
 	return fmt.Sprintf("/* size %d */ %s", t.sizeClass, t.name.expand(statement))
 }
 
-// listStacks returns the stacks that have a row to claim. That takes one statement, which is
-// executed again if the table has outgrown its size class. Even with an error, listStacks returns
-// the stacks that it has read, because PostgreSQL may be unable to send the name of a later stack.
+// listStacks returns the stacks that have a row to claim, and updates t.sizeClass. If the table has
+// outgrown the previous size class, it runs its query again, to get a plan for the new size.
+//
+// With an error, it still returns the stacks that it has read. So a name that PostgreSQL cannot
+// send, such as one that is not valid UTF-8, does not block the stacks before it.
 func (t *table) listStacks(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.lease)
 	defer cancel()
@@ -86,8 +89,9 @@ func (t *table) listStacksIfSmall(ctx context.Context, maxBytes int64) (
 	return stacks, bytes, rows.Err()
 }
 
-// claim leases the oldest rows of a stack. It does not return their jobs, so that a relay that
-// hangs in the middle of a long result holds no row locks.
+// claim leases the oldest rows of a stack. It returns only their IDs, and read fetches the jobs. If
+// the claiming statement returned the jobs, a relay that hangs in the middle of that long result
+// would keep the rows locked.
 func (t *table) claim(ctx context.Context, stack string) (c claim, err error) {
 	var ids sql.NullString
 	result := t.db.QueryRowContext(ctx, t.text(claimRows), stack, t.lease.Seconds())
@@ -146,7 +150,7 @@ func scanRow(rows *sql.Rows) (job row, err error) {
 	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &isDelay, &remainingMs, &second,
 		&microseconds, &job.options.Unique, &keepMs)
 	job.options.Keep = time.Duration(keepMs) * time.Millisecond
-	if isDelay { // the cluster's clock may differ from that of the database
+	if isDelay { // send a delay, as the cluster's clock may differ from the database's
 		job.options.Delay = time.UnixMilli(remainingMs.Int64).Sub(time.UnixMilli(0)) // Sub saturates
 	} else if second.Valid {
 		job.options.At = time.Unix(second.Int64, 1000*microseconds.Int64)
