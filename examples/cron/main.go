@@ -31,7 +31,7 @@ type Run struct {
 
 // Schedule is the state.
 type Schedule struct {
-	Every   drystone.Map[string, time.Duration] // by job
+	Every   drystone.Map[string, time.Duration] // each job's period, by name
 	Next    drystone.Map[slot, bool]            // the next run of each job
 	Now     time.Time                           // when the timer last ran
 	Claimed *Run                                // the run that is being delivered, if any

@@ -24,7 +24,8 @@ func (c change) encode() []byte {
 	return command
 }
 
-// follow applies the log until it is closed. Its three cases are those of a raft.FSM.
+// follow applies the log until it is closed. Its three cases correspond to Restore, Snapshot and
+// Apply of hashicorp/raft's FSM.
 func (b *book) follow(commands *drystone.Log) {
 	for e := range commands.Committed() {
 		var err error

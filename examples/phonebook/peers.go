@@ -37,7 +37,7 @@ func (l *peerListener) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "peers must use HTTP/1.1", http.StatusBadRequest)
 		return
 	}
-	io.WriteString(conn, peerWelcome) // after an error, the node's first read fails too
+	io.WriteString(conn, peerWelcome) // ignore an error: the node's first read then fails too
 	select {
 	case l.conns <- conn:
 	case <-l.closed:

@@ -31,7 +31,7 @@ type Shop struct {
 	receipts, reminders *client.Jobs[Order]
 	client              *client.Client
 	mailer              Mailer
-	onReady             func() // is called by each worker; may be nil
+	onReady             func() // each worker's WorkOptions.OnReady; may be nil
 }
 
 // NewShop returns a shop. Any number of hosts can have one on the same cluster.

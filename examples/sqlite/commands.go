@@ -26,11 +26,11 @@ const addVotes = `
 // Tests lower it to run an older release.
 var latestVersion = 1
 
-// The nodes compare their replies, so a reply is a code that never changes. SQLite's own message
-// may differ between its releases.
+// Replies are fixed codes, because the nodes compare their replies. SQLite's own error messages
+// would not do, as they may differ between its releases.
 const (
 	replyOK             = "ok"
-	replyRefused        = "refused" // by a constraint
+	replyRefused        = "refused" // the command violates a constraint
 	replyNeedsMigration = "needs_migration"
 	replyBadCommand     = "bad_command"
 )
@@ -47,7 +47,8 @@ func execute(tx *transaction, command string) (reply string, err error) {
 	}
 	parts := strings.Split(command[1:], "/")
 	if version, err := strconv.Atoi(parts[0]); err == nil && version > latestVersion {
-		// A refusal would lose a write that the upgraded nodes have acknowledged.
+		// Stop the node. If it refused the command instead, it would lose a write that the upgraded nodes
+		// have acknowledged.
 		return "", fmt.Errorf("a command has version %d: start a newer release", version)
 	}
 	switch {
@@ -63,8 +64,8 @@ func execute(tx *transaction, command string) (reply string, err error) {
 	return replyOK, vote(tx, parts[2], parts[3])
 }
 
-// visit counts a visit, and returns the page's new count. It works on both schemas, because the
-// migration comes only after all nodes run this release.
+// visit counts a visit, and returns the page's new count. It must work on both schemas, because
+// this release already runs before the migration.
 func visit(tx *transaction, schema int, page string) (count string, err error) {
 	err = tx.read(&count, `INSERT INTO visits (page, count) VALUES (?, 1)
 		ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count`, page)

@@ -84,7 +84,8 @@ func (s server) proposeVote(r *http.Request) ([]byte, error) {
 type handler func(*http.Request) (reply []byte, err error)
 
 func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// A name with an escaped slash could pass for a command of a later release, and stop all nodes.
+	// Commands use slashes as separators. A name with a slash (%2F in the URL) could look like a
+	// command of a later release, which would stop all nodes.
 	if strings.Contains(r.PathValue("page")+r.PathValue("voter"), "/") {
 		http.Error(w, "a name must not contain a slash", http.StatusBadRequest)
 		return

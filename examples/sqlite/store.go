@@ -28,9 +28,11 @@ func openStore(path string) *store {
 	return &store{path: path, db: db}
 }
 
-// open opens the database in WAL mode, in which a reader keeps its view while writes go on. With
-// less than synchronous=FULL, a power cut could undo a commit. open never migrates the schema: the
-// nodes start at different points of the log, so their databases would differ.
+// open opens the database in WAL mode, in which a reader keeps its view while writes go on. It sets
+// synchronous=FULL, because a power cut could otherwise undo a commit.
+//
+// open never migrates the schema. The nodes start at different points of the log, so a migration
+// here would make their databases differ.
 func open(path string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(60000)&_pragma=journal_mode(WAL)"+
 		"&_pragma=synchronous(FULL)&_pragma=foreign_keys(ON)")
@@ -83,7 +85,8 @@ func (s *store) freeze(pass func(write func(io.Writer) error)) error {
 	if err != nil {
 		return err
 	}
-	// A transaction gets its view at its first read, and not at BEGIN.
+	// Read once to fix the view. SQLite takes a transaction's snapshot at its first read, and not at
+	// BEGIN.
 	if err := view.QueryRow(`SELECT count(*) FROM meta`).Scan(new(int)); err != nil {
 		return errors.Join(err, view.Rollback())
 	}
@@ -105,12 +108,14 @@ func (s *store) freeze(pass func(write func(io.Writer) error)) error {
 	return nil
 }
 
-// restore builds the new database beside the old one, so that a crash or an error leaves one or the
-// other. The snapshot brings its own schema, which may be older than that of the old database. For
-// the empty state the file is empty, and open creates the first schema.
+// restore builds the new database beside the old one, so that one of the two is intact after a
+// crash or an error. The snapshot brings its own schema, which may be older than the old
+// database's. The snapshot of the empty state is an empty file, in which open creates the first
+// schema.
 func (s *store) restore(snapshot io.Reader, position []byte) error {
 	staging := s.path + ".new"
-	// SQLite would apply a crashed attempt's WAL to the new file.
+	// Start with an empty directory. A restore that crashed may have left a WAL, which SQLite would
+	// apply to the new file.
 	if err := errors.Join(os.RemoveAll(staging), os.Mkdir(staging, 0o700)); err != nil {
 		return err
 	}
@@ -142,13 +147,16 @@ func (s *store) restore(snapshot io.Reader, position []byte) error {
 	return err
 }
 
-// writeFile stores a stream durably. A read error is a failure, and never the end of the stream.
+// writeFile stores a stream durably. It returns a read error, and never mistakes it for the end of
+// the stream.
 func writeFile(path string, from io.Reader) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return err
 	}
-	const piece = 4 << 20 // a single sync of the whole file would stall the log for seconds
+	// Sync the file in pieces. A single sync of the whole file would stall the node's writes to its
+	// log for seconds.
+	const piece = 4 << 20
 	for n := int64(piece); n == piece && err == nil; {
 		if n, err = io.Copy(file, io.LimitReader(from, piece)); err == nil {
 			err = file.Sync()

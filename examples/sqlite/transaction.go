@@ -12,8 +12,8 @@ import (
 
 var errDeferredKey = errors.New("a deferred foreign key is violated")
 
-// transaction holds the commands since the last Flush. The nodes get Flush after different
-// commands, so no command's outcome may depend on which others share its transaction.
+// transaction holds the commands since the last Flush. Each node gets Flush at different points of
+// the log, so a command's outcome must not depend on which other commands share its transaction.
 type transaction struct {
 	conn     *sql.Conn // nil while no transaction is open
 	accepted []string  // the commands that have succeeded, which undo may have to run again
@@ -75,8 +75,9 @@ func (tx *transaction) undo() error {
 	if undoErr == nil {
 		return nil
 	}
-	// ON CONFLICT ROLLBACK and RAISE(ROLLBACK) end the whole transaction, so the earlier commands must
-	// run again. If the transaction is still open, undoErr has another cause, and BEGIN fails.
+	// The savepoint is gone if ON CONFLICT ROLLBACK or RAISE(ROLLBACK) has ended the whole
+	// transaction. So begin a new transaction, and run the earlier commands again. If undoErr has
+	// another cause, the old transaction is still open, and BEGIN fails.
 	if err := tx.exec(`BEGIN IMMEDIATE`); err != nil {
 		return errors.Join(undoErr, err)
 	}

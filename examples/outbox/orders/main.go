@@ -27,7 +27,8 @@ import (
 	"github.com/drystone-store/drystone/outbox"
 )
 
-// ordersTable takes a lock, because IF NOT EXISTS alone fails when two copies start at once.
+// ordersTable creates the table. It takes a lock, because IF NOT EXISTS alone fails when two copies
+// of the service start at once.
 const ordersTable = `SELECT pg_advisory_xact_lock(1);
 	CREATE TABLE IF NOT EXISTS orders (id bigserial PRIMARY KEY, email text)`
 
