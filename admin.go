@@ -51,8 +51,8 @@ func (n *Node) RemoveMember(ctx context.Context, id uint64) (client.Members, err
 	return n.calls.RemoveMember(ctx, id)
 }
 
-// TransferLeadership transfers the leadership to the voter whose ID is the argument to. If that is
-// 0, it picks the other voter with the most up-to-date log. Timeout and errors are those of
+// TransferLeadership transfers the leadership to the voter with the given ID. If the ID is 0, it
+// picks the other voter with the most up-to-date log. Timeout and errors are those of
 // [Node.Members].
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) (client.Members, error) {
 	return n.calls.TransferLeadership(ctx, to)

@@ -36,7 +36,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	}
 }
 
-// awaitBackupRetry reports, after a backoff, whether to retry a backup that was refused.
+// awaitBackupRetry reports whether to retry a backup that was refused. Before it returns true, it
+// waits for backupBackoff.
 func awaitBackupRetry(ctx context.Context, refusal *Error) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	code := api.Code(refusal.Code)

@@ -78,7 +78,8 @@ func (n *Node) Lead(ctx context.Context, work func(ctx context.Context, token ui
 			cancel()
 		}()
 		err := work(leading, now.Token)
-		after, _ := n.server.Node().Leadership() // the context is canceled a moment later
+		// Read the leadership again, because leading is canceled only a moment after a change.
+		after, _ := n.server.Node().Leadership()
 		failed := err != nil && leading.Err() == nil && after == now && n.running.Err() == nil
 		if cancel(); failed {
 			return err

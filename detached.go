@@ -14,7 +14,9 @@ func newDetachedLog(log *slog.Logger) application.DetachedLog {
 	l := &Log{loop: newLoop(), node: &Node{}}
 	l.loop.log = log
 	l.node.running, l.node.cancel = context.WithCancel(context.Background())
-	l.node.running.Done() // creates the channel here, outside the loop's synctest bubble
+	// Done creates its channel on the first call. Make that call here, so that the channel does not
+	// belong to a testing/synctest bubble in which the loop may run.
+	l.node.running.Done()
 	return application.DetachedLog{
 		Log: l, Loop: l.loop, Machine: l.newMachine(),
 		Stop: func() {

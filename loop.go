@@ -48,7 +48,7 @@ type loop struct {
 	// Used only on the loop's goroutine.
 	body    func(*Entry) bool
 	current *Entry  // the entry that the body is handling; nil between entries
-	failed  error   // see Fail
+	failed  error   // the error that was passed to Fail, or nil
 	reply   []byte  // the reply to the current or last entry; its memory is reused for the next
 	entries []Entry // allocated in advance; none is reused, so the user may keep an entry
 }
@@ -179,9 +179,10 @@ func (l *loop) Deliver(task application.LogTask) (reply []byte) {
 	panic(errLoopEnded)
 }
 
-// endSaving handles the error, if any, that the loop's body has passed to Entry.Fail during a task
-// with LogTask.Fail. If the program continues its loop (more is true), the error goes to task.Fail.
-// Otherwise the node stops in any case, and the error becomes the cause.
+// endSaving handles the error, if any, that the loop's body has passed to Entry.Fail while it
+// handled a request for a snapshot. If the program continues its loop (more is true), the error
+// goes to task.Fail, and only the snapshot fails. If the program has left its loop, the node stops
+// with that error.
 func (l *loop) endSaving(task application.LogTask, more bool) {
 	switch err := l.saving.end(); {
 	case err != nil && more:
@@ -196,8 +197,10 @@ func (l *loop) endSaving(task application.LogTask, more bool) {
 type savingBody struct {
 	mu      sync.Mutex
 	running bool
-	work    uint32 // Entry.work; a work item has at most one entry with Save or Freeze
-	err     error
+	// work is the Entry.work of the entry, which numbers its work item. That identifies the entry,
+	// because a work item has at most one entry with Save or Freeze.
+	work uint32
+	err  error
 }
 
 func (s *savingBody) begin(e *Entry) {
@@ -208,8 +211,8 @@ func (s *savingBody) begin(e *Entry) {
 	s.err = nil
 }
 
-// fail reports whether the body is running for the entry e. If so, it records err, unless it has
-// recorded an error already.
+// fail records err and returns true if the loop's body is handling e, and e has Save or Freeze.
+// Only the first error is kept.
 func (s *savingBody) fail(e *Entry, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -261,7 +264,8 @@ func (l *loop) serve(body func(*Entry) bool, stopped <-chan struct{}) {
 	}
 }
 
-// do calls work, and returns its panic as an error. A panic of the loop's body is left to the user.
+// do calls work, and returns its panic as an error. It does not recover a panic of the loop's body,
+// so that panic reaches the user's code.
 func (l *loop) do(work func()) (err error) {
 	defer func() {
 		if l.current != nil {

@@ -42,11 +42,11 @@ type Options struct {
 	// members, and Peer is this node's own.
 	//
 	// A node with Join never forms a cluster by itself. If Cluster is empty, the data directory
-	// decides what happens. A node that is a member already resumes, and a directory restored from a
-	// backup is refused. Any other node waits with the health "bootstrapping", until [Node.AddMember]
-	// is called at a member, or [Node.Bootstrap] at this node. With peer TLS, a waiting node checks
-	// the certificate of the member that adds it. Without peer TLS, any cluster that reaches the node
-	// can add it.
+	// decides what happens. A node that is a member already resumes, and a restored directory (see
+	// [Restore] and [Recover]) is refused. Any other node waits with the health "bootstrapping", until
+	// [Node.AddMember] is called at a member, or [Node.Bootstrap] at this node. With peer TLS, a
+	// waiting node checks the certificate of the member that adds it. Without peer TLS, any cluster
+	// that reaches the node can add it.
 	Join bool
 	// NonVoter makes the node join as a read replica: it gets all the data, serves reads and forwards
 	// writes, but never votes or leads until [Node.PromoteMember]. NonVoter requires Join, and does
@@ -134,7 +134,7 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 	if o.Listener != nil || o.Dial != nil {
 		return plan, nil
 	}
-	// If the name does not resolve, listening fails with the same error.
+	// Ignore a host name that does not resolve: listening will report the same error.
 	if resolved, err := net.ResolveTCPAddr("tcp", c.PeerListen); err == nil {
 		c.PeerListen = plan.ReachablePeerAddress(resolved, c.Logger)
 	}

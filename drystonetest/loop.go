@@ -64,7 +64,8 @@ func CheckLoop[C ~string | ~[]byte](t *testing.T, run func(*Copy), commands ...C
 	notes, err := loopcheck.Check(t, func(p *loopcheck.Process) { run(&Copy{p.Dir, p}) }, log)
 	for _, note := range notes {
 		t.Log(note.Text)
-		if note.IsWarning && err == nil && !testing.Verbose() { // the log of the test stays hidden
+		// Without -v, go test hides the log of a test that passes, so print a warning directly.
+		if note.IsWarning && err == nil && !testing.Verbose() {
 			fmt.Fprintf(os.Stderr, "%s: warning: %s\n", t.Name(), note.Text)
 		}
 	}

@@ -73,7 +73,7 @@ func (s *Store) tryAdvance(ctx context.Context, d time.Duration, isForced bool) 
 		if lastIndex != index && !isForced {
 			return false // a worker may have reserved a job since the queues were read
 		}
-		s.advanced.Add(int64(d)) // first, so that a job that falls due sees the new time in Now
+		s.advanced.Add(int64(d)) // before the skip, so that a job that falls due sees the new Now
 		return true
 	})
 }

@@ -91,8 +91,8 @@ func listen(t testing.TB) net.Listener {
 	return listener
 }
 
-// awaitReady returns when the new cluster has reached this release's version. Before that, it would
-// refuse unique jobs.
+// awaitReady waits until the new cluster has reached the cluster version of this release. Before
+// that, the store would refuse unique jobs.
 func (s *Store) awaitReady() error {
 	deadline := time.Now().Add(waitTimeout)
 	for s.server.Err() == nil {
