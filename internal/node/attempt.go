@@ -16,7 +16,7 @@ type Attempt struct {
 	deadline     uint64   // in ms on the node's clock
 	done         bell     // wakes Submit when the attempt has its result
 	doneOwner    *Node    // the node that created the channel done
-	nextFinished *Attempt // links the list pending.finished
+	nextFinished *Attempt // the next attempt in the list pending.finished
 
 	TimeoutMs uint64    // counted from Submit; a blocking attempt uses Wait.TimeoutMs instead
 	Wait      *api.Wait // nil if the attempt does not block
@@ -24,11 +24,11 @@ type Attempt struct {
 	// Submit ends. That context must have a deadline. The timeout still limits how long the attempt
 	// blocks, and how late a write may enter the log.
 	AwaitsResult bool
-	// Read is nil if the attempt is a write. The fields below it are used only by a write.
+	// Read is nil if the attempt is a write. The fields after Read are used only by a write.
 	Read *ReadPart
 
 	// PutsBack marks a write that returns an undelivered item to the store. The item alone may be as
-	// large as api.MaxRequestBytes, so the write may be larger than that by api.PutBackSlack.
+	// large as api.MaxRequestBytes, so the write may exceed that limit by api.PutBackSlack.
 	PutsBack bool
 	// LateResult, if not nil, receives the result of a write that Submit has returned with an unknown
 	// outcome. It runs in the node's event loop when the write is applied, and must not block.
@@ -82,7 +82,9 @@ func NewRead(query []byte, o api.ReadOptions, timeoutMs uint64) *Attempt {
 
 // Release makes the attempt's memory available for reuse. The bytes of its reply stay valid.
 func (a *Attempt) Release() {
-	if a.ticket != 0 { // Submit has panicked, and the node may still store a result here
+	// A finished Submit clears the ticket. If the ticket is still set, Submit has panicked, and the
+	// node may still store a result in the attempt, so its memory must not be reused.
+	if a.ticket != 0 {
 		return
 	}
 	*a = Attempt{done: a.done, doneOwner: a.doneOwner, Read: a.Read}
@@ -122,8 +124,9 @@ func (a *Attempt) isTooLarge() bool {
 	return len(r.Command)+len(r.Identity.Scope)+len(r.Identity.Key) > maxBytes
 }
 
-// isUrgent reports whether the attempt must reach the event loop at once. Only non-blocking writes
-// and linearizable reads can wait in the inbox for a larger batch, which may take maxDelayMs.
+// isUrgent reports whether the attempt must reach the event loop at once. Other attempts may wait
+// in the inbox for up to maxDelayMs, to form a larger batch. Only non-blocking writes and
+// non-blocking linearizable reads may wait, and only if their timeout is longer than that delay.
 func (a *Attempt) isUrgent(maxDelayMs uint64) bool {
 	return a.Wait != nil || a.TimeoutMs <= maxDelayMs ||
 		a.Read != nil && a.Read.Options.Consistency != api.Linearizable

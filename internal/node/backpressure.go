@@ -16,10 +16,11 @@ const maxWriteDelay = time.Second
 // fast for the snapshot that is being saved; see host.Snapshots.ShouldDelayWrites.
 type backpressure struct {
 	released      atomic.Pointer[chan struct{}] // nil while writes are not delayed
-	delaysEntries atomic.Bool                   // host.Snapshots.ShouldDelayEntries
+	delaysEntries atomic.Bool                   // the last result of ShouldDelayEntries
 }
 
-// update begins or ends the delays. Calls must not overlap.
+// update begins or ends the delays of writes and of received entries, as s advises. Calls must not
+// overlap.
 func (b *backpressure) update(s *host.Snapshots) {
 	b.delaysEntries.Store(s.ShouldDelayEntries())
 	switch delay, released := s.ShouldDelayWrites(), b.released.Load(); {

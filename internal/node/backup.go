@@ -25,7 +25,8 @@ func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 		m.applier.freeze(func(full *backup.Full) {
 			deliver(full)
 			go func() {
-				if <-outcome != nil { // ctx has ended at the same moment
+				// If Freeze fails, for example because ctx has just ended, no caller gets the state.
+				if <-outcome != nil {
 					full.Discard()
 				}
 			}()
@@ -35,8 +36,8 @@ func (n *Node) Freeze(ctx context.Context) (*backup.Full, error) {
 	return full, err
 }
 
-// freeze freezes the applied state for a full backup. It calls deliver first, with a futureState,
-// because a program may take arbitrarily long to freeze its state.
+// freeze freezes the applied state for a full backup. A program may take arbitrarily long for that,
+// so freeze calls deliver beforehand, with a backup whose state is a placeholder (futureState).
 func (a *applier) freeze(deliver func(*backup.Full)) {
 	n, at, now := a.node, a.State.Point(), time.Now()
 	state := &futureState{frozen: make(chan io.WriterTo, 1), stopped: n.ctx.Done()}
@@ -61,8 +62,8 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 	state.frozen <- watchedState{frozen, a}
 }
 
-// minFreeForSpool is the disk space that a spool leaves free, in addition to the space for two
-// snapshots.
+// minFreeForSpool is the disk space that the temporary file of Node.Spool leaves free, in addition
+// to the space for two snapshots.
 const minFreeForSpool = 512 << 20
 
 // Spool wraps a state that the node has just frozen. If memory is short, the wrapper spills the
@@ -84,7 +85,8 @@ func (n *Node) Spool(frozen io.WriterTo) io.WriterTo {
 	}}
 }
 
-// futureState is a state that the applier is about to freeze. It can be written once.
+// futureState is a placeholder for a state that the applier is about to freeze. Its WriteTo waits
+// for the frozen state, and can be called once.
 type futureState struct {
 	frozen  chan io.WriterTo
 	stopped <-chan struct{}

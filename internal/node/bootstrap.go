@@ -11,14 +11,16 @@ import (
 
 const (
 	// conflictGrace is how long Bootstrap keeps proposing its list of addresses after it has found a
-	// conflict. The other founders find the same conflict meanwhile, and their calls fail with it too.
+	// conflict with another founder. That gives the other founders time to find the conflict too, so
+	// that their calls of Bootstrap fail with the same error.
 	conflictGrace = 2 * time.Second
 
 	bootstrapPollEvery = 20 * time.Millisecond
 )
 
-// Bootstrap makes a waiting node a founder of a cluster of the nodes at these peer addresses, and
-// returns once the node is a member. Calls run one at a time.
+// Bootstrap forms a new cluster from the nodes at the given peer addresses, with this node as a
+// founder. The node must still be waiting for a cluster. Bootstrap returns once the node is a
+// member. Calls run one at a time.
 func (n *Node) Bootstrap(ctx context.Context, addresses []string) (err error) {
 	select {
 	case n.bootstrapping <- struct{}{}:

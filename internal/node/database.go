@@ -55,8 +55,8 @@ func (n *member) recordDiverged(err error) error {
 	return n.adviseDiverged(err)
 }
 
-// changedReply describes the first cause to rule out when a node has diverged whose program applies
-// commands in its own loop over Log.Committed.
+// changedReply is advice for a diverged node whose program applies commands in its own loop over
+// Log.Committed. It names the cause that the operator should rule out first.
 const changedReply = "A release of the program may have changed a reply, even only its wording " +
 	"(docs/guides/service-upgrades.md#a-program-with-a-log)"
 
@@ -67,9 +67,10 @@ func (n *member) adviseDiverged(err error) error {
 		filepath.Join(n.config.Dir, storage.DatabaseFaultName))
 }
 
-// recordNotRestored returns err. If err means that the program has left a snapshot unread, it adds
-// advice, and records the fault in the data directory. The record is needed because the database
-// has the snapshot's position, and so would pass the checks at a restart.
+// recordNotRestored returns err. If err means that the program did not read a snapshot that it had
+// to restore, recordNotRestored adds advice, and records the fault in the data directory. Without
+// that record, the incomplete database would pass the checks at a restart, because it has stored
+// the snapshot's position.
 func (n *member) recordNotRestored(err error) error {
 	if !errors.Is(err, statemachine.ErrNotRestored) {
 		return err
@@ -97,8 +98,9 @@ func (n *member) recordDatabase(fault storage.DatabaseFault) {
 	}
 }
 
-// precheckDatabase calls checkLoadedLog before the data directory's boot count is incremented.
-// Otherwise, if the directory is an outdated copy, the peers would store the boots of that copy,
+// precheckDatabase checks the database against the log (checkLoadedLog) early in a start, before
+// the data directory's boot count is incremented. If the directory is an outdated copy, the start
+// then fails without counting a boot. Otherwise the peers would store the copy's new boot count,
 // and would later mistake the correct directory for the outdated one.
 func (n *Node) precheckDatabase(id storage.Identity, loaded storage.Restored) error {
 	if !n.config.HasPosition {
@@ -113,8 +115,9 @@ func (n *Node) precheckDatabase(id storage.Identity, loaded storage.Restored) er
 	return err
 }
 
-// checkLoadedLog calls checkLog with the snapshot and the log that a start has found. If the log
-// has yet to begin with restored data, it leaves the check to replayRestored.
+// checkLoadedLog calls checkLog with the snapshot and the log that the node has loaded at its
+// start. If the directory holds restored data that is not in the log yet, checkLoadedLog does
+// nothing, because replayRestored checks that data.
 func (n *Node) checkLoadedLog(
 	machine statemachine.External, id storage.Identity, loaded storage.Restored,
 ) error {
@@ -146,14 +149,16 @@ func (n *Node) checkLog(
 ) error {
 	return machine.CheckLog(recovered, func(dryRun statemachine.Machine) error {
 		defer n.loading.restored.Store(0)
-		defer runtime.GC() // or the node would need memory for two deduplication tables
+		// Free the dry run's state, or the node would need memory for two deduplication tables.
+		defer runtime.GC()
 		state := statemachine.New(dryRun, statemachine.Options{Members: members.Nodes})
 		return host.ApplySource(n.untilClosed(log), state)
 	})
 }
 
-// checkRestoredLog calls checkLog with restored data. After a recovery, but not after a restore,
-// the old cluster's database counts as the node's own.
+// checkRestoredLog calls checkLog with restored data. If the data comes from a recovery of the data
+// directory, a database that belongs to the old cluster counts as this node's own. If the data
+// comes from the restore of a backup, such a database does not.
 func (n *Node) checkRestoredLog(machine statemachine.External, src storage.Source) error {
 	isRecovered, err := storage.IsRecovered(n.dir)
 	switch {
@@ -165,14 +170,15 @@ func (n *Node) checkRestoredLog(machine statemachine.External, src storage.Sourc
 	return n.checkLog(machine, src, "")
 }
 
-// checkReplayed returns an error if the database has commands after op, the end of the restored
-// data. After a recovery it only logs a warning, because a recovered log may have lost acknowledged
-// commands.
+// checkReplayed returns an error if the database has applied commands after op, which is the last
+// op of the restored data. If that data comes from a recovery, checkReplayed only logs a warning,
+// because a recovered log may have lost acknowledged commands.
 func (n *member) checkReplayed(machine statemachine.External, op uint64) error {
 	if machine == nil || machine.Op() <= op {
 		return nil
 	}
-	isRecovered, _ := storage.IsRecovered(n.dir) // checkRestoredLog has reported an error
+	// The error is ignored, because checkRestoredLog has just made the same call successfully.
+	isRecovered, _ := storage.IsRecovered(n.dir)
 	_, err := os.Stat(filepath.Join(n.config.Dir, recovery.ArchiveName))
 	if isRecovered || err == nil {
 		n.config.Logger.Warn("the database has commands that the recovered log has lost: they are " +

@@ -13,8 +13,8 @@ import (
 // postpones its snapshot. But a correct program must keep working, so the node saves the empty
 // state before the growing log would make it refuse a write (host.Snapshots.MustCompact).
 
-// savedNothing calls statemachine.Traits.SavedNothing. It returns false for a machine without that
-// trait.
+// savedNothing reports whether the program wrote no bytes when it last saved its state. It returns
+// false for a machine that lacks statemachine.Traits.SavedNothing.
 func (a *applier) savedNothing() bool {
 	return a.traits.SavedNothing != nil && a.traits.SavedNothing()
 }
@@ -49,9 +49,9 @@ func (a *applier) postpone(s *host.Snapshots) {
 	a.snapshotRetry.Reset(time.Duration(s.Postpone(a.node.now())+1) * time.Millisecond)
 }
 
-// canDropLog reports whether the log after the snapshot at snapshotIndex is kept only as a
-// precaution, because the program has saved an empty state. The node drops that log when memory is
-// short, so its size is not a reason to refuse writes.
+// canDropLog reports whether the node keeps the log after snapshotIndex only as a precaution,
+// because the program wrote no bytes for a snapshot. The node compacts such a log when memory is
+// short, so the log's size is not a reason to refuse writes.
 func (a *applier) canDropLog(snapshotIndex uint64) bool {
 	emptyIndex := a.emptyIndex.Load()
 	return emptyIndex > 0 && emptyIndex >= snapshotIndex && !a.keepsLog()

@@ -12,15 +12,17 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// A write can make a state that the program's own encoder refuses. Every node then has that state,
-// so stopping would take the cluster down, and again after each restart. Instead the node warns,
-// keeps its log, and retries the snapshot until a later write has fixed the state.
+// A write can produce a state that the program's own encoder cannot encode. Every node then has
+// that state. If the nodes stopped on this error, the whole cluster would go down, and would do so
+// again after each restart. Instead a node warns, keeps its log, and retries the snapshot until a
+// later write has fixed the state.
 //
 // The snapshots of an External machine do not run the encoder. Only transfers and backups do, and
 // the snapshot sender and the caller of the backup retry those.
 
-// externalWarningMs is how long the warning of an External machine outlasts the failed attempt. No
-// further attempt may come, for example if the follower that needed the state was removed.
+// externalWarningMs is how long the warning about the encoder lasts after a failure, for an
+// External machine. The warning must expire by itself, because no successful attempt may ever clear
+// it, for example if the follower that needed the state was removed.
 const externalWarningMs = 60_000
 
 // encoderHealth holds the last failure of the program's encoder, until a snapshot succeeds.

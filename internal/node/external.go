@@ -14,7 +14,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// asDamage turns the loss of an external machine's data into damage, so that the node is repaired.
+// asDamage returns a *disk.DamageError if err means that an external machine's files lack the state
+// of the snapshot meta, so that the node is repaired. It returns other errors unchanged.
 func (n *member) asDamage(err error, meta raft.SnapshotMeta) error {
 	if !errors.Is(err, statemachine.ErrExternalState) {
 		return err
@@ -24,9 +25,9 @@ func (n *member) asDamage(err error, meta raft.SnapshotMeta) error {
 	return &disk.DamageError{File: snapshot.FileName(meta), Detail: cause}
 }
 
-// mergeEntries moves the entries to apply of consecutive effects into the last of those effects, so
-// that an external machine commits once for all of them. It does not merge across a query or a
-// restore.
+// mergeEntries combines the Apply lists of consecutive effects in queue, so that an external
+// machine commits once for all their entries. The last effect of such a series gets the combined
+// list. A query or a restore ends a series.
 func mergeEntries(queue []host.Effects) {
 	for i := 1; i < len(queue); i++ {
 		if before, fx := &queue[i-1], &queue[i]; len(before.Queries) == 0 && fx.Restore == nil {
@@ -36,9 +37,10 @@ func mergeEntries(queue []host.Effects) {
 	}
 }
 
-// withWholeState calls freeze on the applier, and returns the value that freeze passes to deliver,
-// as soon as it is passed. If an external machine's database is ahead of the applied state, as it
-// may be after a restart, withWholeState first waits for the applier to catch up.
+// withWholeState runs the function freeze in the applier. It returns the value that freeze passes
+// to deliver, without waiting for freeze to return. If an external machine's database is ahead of
+// the applied state, as it may be after a restart, withWholeState first waits for the applier to
+// catch up.
 func withWholeState[T any](ctx context.Context, m *member, freeze func(deliver func(T))) (
 	frozen T, err error,
 ) {
@@ -72,8 +74,8 @@ func (s *shipper) export(ctx context.Context, to raft.NodeID) (*storage.Outgoing
 		err     error
 	}
 	n := s.node
-	// The frozen state is never written if ctx ends while it is being frozen, or if the file cannot be
-	// created. So it is discarded when export returns, which has no effect once it was written.
+	// Discard the frozen state when export returns, because it stays unwritten if ctx ends during the
+	// freeze, or if the file cannot be created. Discarding a state that was written has no effect.
 	returned := make(chan struct{})
 	defer close(returned)
 	f, err := withWholeState(ctx, n, func(deliver func(frozen)) {

@@ -13,8 +13,10 @@ import "time"
 // The last two can happen outside a turn. They clear roles.idle first, and wake the loop second, so
 // a concurrent turn either sees the change or is followed by another turn.
 
-// idleAfter keeps a node ticking between bursts of requests. A burst that wakes a sleeping process
-// also makes the monitor thread of Go's runtime poll at its highest rate, which slows the burst.
+// idleAfter is how long the writer and the applier must be without work before the node skips
+// ticks. It keeps a node ticking between bursts of requests. If the process slept between them,
+// each burst would wake the monitor thread of Go's runtime, which then polls at its highest rate
+// and slows the burst.
 const idleAfter = time.Second
 
 // scheduleTick sets the timer for the next tick. It is called at the end of a loop turn, and

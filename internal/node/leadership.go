@@ -9,9 +9,11 @@ type Leadership struct {
 	Leader, Term uint64 // both are 0 if no leader is known
 
 	// Token is a fencing token. It is nonzero if this node leads, and has applied all entries of
-	// earlier terms. It is then the sum of the term and of an op (the number of an executed request)
-	// in that term. So tokens increase: a later leader has a higher term, and its op is not lower. A
-	// restored cluster may have a lower term, but it raises its op by much more than the difference.
+	// earlier terms. It is the term plus the state's op (a number that rises with each executed
+	// request) at that moment.
+	//
+	// Tokens increase, because a later leader has a higher term, and its op is not lower. A restored
+	// cluster may have a lower term, but the restore raises the op by much more than the difference.
 	Token uint64
 }
 

@@ -52,7 +52,8 @@ func (n *Node) HeapFull() (full bool) {
 	return full
 }
 
-// applied returns the applied state with the size of its data, and the heap.
+// applied returns a summary of the applied state, including the size of its data, and the latest
+// measurement of the heap.
 func (n *member) applied() (at health.State, heap health.Heap) {
 	at = *n.point.Load()
 	n.memory.with(func(s *memory) {
@@ -72,7 +73,8 @@ func (n *member) applied() (at health.State, heap health.Heap) {
 // checkMemory determines whether the heap is full, and reports a change to the loop.
 func (n *member) checkMemory() {
 	n.space.with(func(s *host.DiskSpace) {
-		at, heap := n.applied() // under the lock, so that the later of two concurrent calls wins
+		// Read the sizes under the lock, so that a concurrent call cannot report older ones last.
+		at, heap := n.applied()
 		if full := heap.Full(&at.Settings); full != n.heapFull {
 			n.heapFull = full
 			n.reportSpace(s)
@@ -80,8 +82,8 @@ func (n *member) checkMemory() {
 	})
 }
 
-// reportSpace sends the loop the node's level of free space, which determines the requests that it
-// accepts. A full heap counts as low disk space, and missing files count as no space. The caller
+// reportSpace sends the level of free space to the loop, which decides by that level which requests
+// to accept. A full heap counts as low disk space, and missing files count as no space. The caller
 // holds n.space.
 func (n *member) reportSpace(disk *host.DiskSpace) {
 	left := disk.Left()

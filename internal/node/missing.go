@@ -26,7 +26,8 @@ type missingFiles struct {
 	cause      string
 	remedy     string
 	canRewrite bool
-	// hasData is set if a snapshot or a segment is missing. Only a new snapshot can replace those.
+	// hasData is set if the missing files include a snapshot or a log segment. The node can replace
+	// such files only by saving a new snapshot.
 	hasData bool
 }
 
@@ -88,7 +89,7 @@ func (n *member) findMissing() *missingFiles {
 	if owner == storage.ErrOtherData {
 		n.owned.SetHasOtherData(true)
 		if !n.owned.IsDisplaced() {
-			// Return before Reclaim, which would take the other node's lock.
+			// The directory holds another node's data. Return before Reclaim, which would lock it.
 			return n.describeDirectory(owner)
 		}
 	}
@@ -120,7 +121,8 @@ func (n *member) findMissing() *missingFiles {
 	return n.describeFiles(names)
 }
 
-// describeDirectory describes a directory into which the node cannot rewrite its files.
+// describeDirectory returns the cause and the remedy for a data directory that was deleted, emptied
+// or replaced, and into which the node cannot rewrite its files because of err.
 func (n *member) describeDirectory(err error) *missingFiles {
 	m := &missingFiles{
 		cause:  fmt.Sprintf("the data directory %s was emptied or replaced, and %v", n.config.Dir, err),

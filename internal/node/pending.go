@@ -24,7 +24,8 @@ type pending struct {
 	timer    *time.Timer // runs expireReads
 	expireAt uint64      // when the timer fires, in ms on the node's clock; 0 if it is stopped
 
-	lateCallbacks map[uint64]func(api.Result) // Attempt.LateResult, by the write's serial
+	// lateCallbacks holds the Attempt.LateResult of writes with an unknown outcome, by serial number.
+	lateCallbacks map[uint64]func(api.Result)
 }
 
 // add assigns a ticket to an attempt, and adds its request to e, the next input of the event loop.
@@ -52,9 +53,11 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 }
 
 // abandon is called when the context of a Submit has ended. It fails an unfinished read, and
-// reports whether the event loop must cancel the attempt. cancelled is false if the context has
-// only timed out. Then only an attempt that blocks or awaits its result must be cancelled, because
-// the event loop times out other attempts itself.
+// reports whether the event loop must cancel the attempt.
+//
+// cancelled is true if the context was cancelled, and false if it timed out. After a timeout, the
+// event loop must cancel only an attempt that blocks or has AwaitsResult, because it times out
+// other attempts itself.
 func (p *pending) abandon(a *Attempt, cancelled bool) (mustCancel bool) {
 	p.mu.Lock()
 	defer p.unlock()

@@ -20,7 +20,7 @@ func (n *Node) checkRestored() error {
 	c := &n.config
 	id, err := storage.LoadIdentity(n.dir)
 	if err != nil || id.Origin.IsZero() || id.Unfinished != "" {
-		return nil // storage.OpenIdentity reports the errors
+		return nil // storage.OpenIdentity reports a bad identity file later
 	}
 	if !id.Restored() && (id.Admitted > 0 || !storage.HasRestored(n.dir)) {
 		return nil
@@ -96,7 +96,8 @@ func (n *Node) untilClosed(src storage.Source) storage.Source {
 }
 
 // recordService writes the service's name into the data directory, if the directory has no name or
-// no data yet. Only a later restore needs the name, so it ignores the error of a full disk.
+// no data yet. It ignores the error of a full disk, because the name is needed only for a later
+// restore.
 func (n *Node) recordService(log raft.Restored) error {
 	name, known := n.config.Service, storage.ReadService(n.dir)
 	empty := log.Snapshot.LastIncludedIndex == 0 && len(log.Entries) == 0

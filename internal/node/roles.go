@@ -13,14 +13,15 @@ import (
 // running. The goroutine that has read a peer's message also takes a role, if that role's last step
 // was quick (docs/adr/0025).
 
-// quickStep is the duration below which a role's step counts as quick. Compared with a slower step,
-// the cost of waking a worker does not matter.
+// quickStep is the duration below which a step of the writer or the applier counts as quick. A
+// slower step is left to a worker, because the cost of waking the worker is then negligible.
 const quickStep = time.Millisecond
 
 // role is work that one goroutine does at a time. roles.mu guards all fields but step.
 type role struct {
-	step     func() // does all work that is queued for the role
-	lendable bool   // a connection's goroutine may take it: it runs no code of a service
+	step func() // does all work that is queued for the role
+	// lendable is set if the role runs no code of a service, so a connection's goroutine may take it.
+	lendable bool
 
 	due       bool // work was queued since the last step began
 	announced bool // a worker was woken for it
@@ -47,8 +48,9 @@ type roles struct {
 // workerCount is the number of workers: one for each role.
 const workerCount = 2
 
-// request marks a role as due, and reports whether that has ended the node's idle state. It wakes
-// no worker: after a loop turn member.advance does that, and outside a turn member.startRole does.
+// request marks a role as due, and reports whether that has ended the node's idle state. It does
+// not wake a worker. That is left to member.advance after a loop turn, and to member.startRole
+// outside a turn.
 func (s *roles) request(r *role) (wasIdle bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,8 +94,8 @@ func (s *roles) wakeFor(r *role) {
 // returns nil if there is none. The caller must pass the role to run, and then call take or
 // announce.
 //
-// If the other role is due too, take leaves it for that next call only if may(other) is true, and
-// the returned role is quick. Otherwise take wakes a worker for it.
+// If the other role is due too, take wakes a worker for it, unless the caller can soon run that
+// role itself. That is the case if may(other) is true, and the returned role's last step was quick.
 func (s *roles) take(may func(*role) bool) *role {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,11 +132,12 @@ func anyRole(*role) bool { return true }
 
 func quickAndLendable(r *role) bool { return r.quick && r.lendable }
 
-// share limits which steps, and how many, a goroutine runs itself when it calls member.advance. It
-// does not limit loop turns, which every caller runs.
+// share is the part of the writer's and the applier's work that a caller of member.advance does
+// itself: how many steps, and of which roles. It does not limit loop turns, which every caller
+// runs.
 type share struct {
 	maxSteps int
-	may      func(*role) bool // reports whether it may take a role
+	may      func(*role) bool // reports whether the caller may take a role
 }
 
 var (
@@ -154,7 +157,7 @@ func (n *member) advance(s share) {
 			return
 		}
 		if !n.runRole(s.may) {
-			return // take has woken workers for the roles that wait
+			return // roles.take has woken a worker for each role that is still due
 		}
 	}
 }
@@ -171,8 +174,9 @@ func (n *member) runRole(may func(*role) bool) bool {
 	return true
 }
 
-// work runs a worker until the node stops. A worker is woken for a role, so it begins with that
-// role's step, and not with a loop turn.
+// work is the body of a worker goroutine, and returns when the node stops. A worker is woken when
+// the writer or the applier has work, so it runs a step of that role first. It then calls advance,
+// to pass the result to the loop and to run any further steps.
 func (n *member) work() {
 	for {
 		select {
@@ -186,9 +190,10 @@ func (n *member) work() {
 	}
 }
 
-// borrow uses a connection's goroutine for the work that a peer's messages have caused, up to one
-// step for each role. The goroutine calls it after it has delivered the messages. If a step hangs,
-// the loop's tick makes the transport continue on another goroutine, so heartbeats are still read.
+// borrow is called by a connection's goroutine after it has delivered a peer's messages. It does
+// the resulting work on that goroutine: the loop turns, and up to two quick steps of the writer or
+// the applier. If a step hangs, the loop's tick makes the transport continue reading on another
+// goroutine, so heartbeats still arrive.
 func (n *Node) borrow() {
 	if m := n.joined(); m != nil {
 		m.advance(quickSteps)

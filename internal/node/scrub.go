@@ -19,7 +19,8 @@ const (
 	// scrubRetryDivisor. That backoff doubles with each further failure.
 	scrubRetryDivisor = 1024
 
-	// rewriteTimeout bounds each wait of a rewrite, for the applier and for the snapshot.
+	// rewriteTimeout limits each of the two waits in rewrite: for the applier to catch up, and for the
+	// new snapshot to be saved.
 	rewriteTimeout = 10 * time.Minute
 	rewritePoll    = 20 * time.Millisecond
 
@@ -38,7 +39,8 @@ func (n *member) scrub() {
 		case <-n.ctx.Done():
 			return
 		case <-n.rewriteDue:
-		case <-time.After(wait - rand.N(wait/10+1)): // the nodes should not read at the same time
+		// The jitter keeps the nodes from scrubbing at the same time.
+		case <-time.After(wait - rand.N(wait/10+1)):
 		}
 		n.rewriteMissing()
 		warning := n.scrubOnce()
@@ -117,7 +119,7 @@ func (n *member) scrubOnce() (warning string) {
 // time.
 func (n *member) rewrite() error {
 	if space := n.diskSpace(); space.Full() {
-		return nil // a new segment would use up the log's reserve
+		return nil // a new segment would use up the disk space that is reserved for the log
 	}
 	n.savingIdentity.Lock()
 	err := storage.SaveIdentity(n.dir, n.identity())
@@ -146,7 +148,8 @@ func (n *member) rewrite() error {
 		// Writes wait for this snapshot, so it must not be postponed.
 		requestSnapshot = (*host.Snapshots).DamagedForFollower
 	}
-	isApplied := func() bool { // a new leader may have shortened the log
+	// Wait until the sealed log is applied, or its remainder if a new leader has truncated it.
+	isApplied := func() bool {
 		return n.point.Load().Point.Index >= uint64(min(last, n.seen.Load().status.LastIndex))
 	}
 	if last > 0 && n.await(isApplied) {
@@ -198,7 +201,7 @@ func (d pacedDir) OpenRead(name string) (disk.File, error) {
 type pacedFile struct {
 	disk.File
 	node *member
-	owed time.Duration // the sleep that is due for the reads since the last sleep
+	owed time.Duration // the sleep that the reads since the last sleep require
 }
 
 func (f *pacedFile) ReadAt(b []byte, off int64) (int, error) {

@@ -14,7 +14,8 @@ import (
 // inquiryTimeout is how long inquire waits for the node at an address to identify itself.
 const inquiryTimeout = 2 * time.Second
 
-// missed reports a failed dial to the membership, which then searches for the peer.
+// missed notifies the membership that a dial to the peer id has failed, so that it can search for
+// the peer. answer is the hello of the node at address, or zero if no node has answered.
 func (n *Node) missed(id raft.NodeID, address string, answer wire.Hello) {
 	n.withMembership(func(m *membership.Membership) { m.Missed(id, address, answer) })
 }
@@ -27,9 +28,10 @@ func (n *Node) calledFrom(id raft.NodeID, address string) {
 	}
 }
 
-// reached reports a successful dial to the membership, which passes the address on to the peers. It
-// reports the remote IP address, because a name may resolve differently for them. If the program
-// has its own Dial, it reports address unchanged, because only that Dial can interpret it.
+// reached notifies the membership of a successful dial, so that it can share the address with the
+// other peers. It passes the remote IP address, because a host name may resolve differently on
+// those peers. If the program has its own Dial, reached passes address unchanged, because only that
+// Dial can interpret it.
 func (n *Node) reached(id raft.NodeID, address string, remote net.Addr) {
 	if n.config.Dial == nil {
 		address = remote.String()
@@ -52,7 +54,7 @@ func (n *Node) inquire(q search.Inquiry) {
 		return
 	}
 	timeout := inquiryTimeout
-	if n.config.Dial != nil { // the timeout must also cover that Dial's own name look-up
+	if n.config.Dial != nil { // the program's Dial does its own name look-up, within the timeout
 		timeout += transport.SlowLookUp
 	}
 	answer, _, _ := n.peers.Identify(q.Address, timeout)

@@ -13,9 +13,10 @@ const conditionPoll = 200 * time.Microsecond
 
 var errNotRunning = errors.New("the node is not running")
 
-// SkipTime moves the clocks of a cluster of one node forward by d, rounded up to a millisecond. It
-// returns when the delays, TTLs and leases that ended meanwhile have been applied. It is for tests.
-// In a larger cluster it has no effect, and returns the error of ctx.
+// SkipTime moves the log time and the log's wall clock forward by d, rounded up to a millisecond.
+// It returns once the node has applied the end of all delays, TTLs and leases that fall into the
+// skipped time. It is for tests, and needs a cluster of one node. In a larger cluster it has no
+// effect, and fails when ctx ends.
 //
 // The loop calls approve with the log's last index right before the skip, and appends no entry
 // between the two. If approve returns false, SkipTime returns false and has no effect.

@@ -45,8 +45,8 @@ func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error
 	case step.Finish:
 		return fx, storage.EndRepair(n.dir)
 	case errors.Is(step.Stop, membership.ErrWouldErase):
-		// Wait for the peers to finish their handshakes with this node, so that they stop for the same
-		// reason.
+		// Before stopping, let the other founders finish their handshakes with this node, so that they
+		// stop with ErrWouldErase too.
 		select {
 		case <-time.After(checkWait / 4):
 		case <-n.ending:
@@ -61,8 +61,9 @@ func (n *Node) takeStep(step *membership.Step) (fx membership.Effects, err error
 	return n.decide(then), nil
 }
 
-// decide calls f like withMembership, but returns the effects, which the caller must pass to enter.
-// If the node is closing, it does not call f.
+// decide calls f with the membership, under the lock. Unlike withMembership, it returns the
+// resulting effects, which the caller must pass to Node.enter. If the node is closing, decide does
+// not call f.
 func (n *Node) decide(f func(*membership.Membership)) membership.Effects {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -76,9 +77,9 @@ func (n *Node) decide(f func(*membership.Membership)) membership.Effects {
 	return n.carryOut()
 }
 
-// quarantineAfter handles an error of openMember. If the error is damage that the check at the
-// start missed, and self-repair is on, it quarantines the node, which has not taken part in the
-// cluster yet. It returns any other error.
+// quarantineAfter handles an error of openMember. If the error is damage that the earlier check of
+// the data directory missed, and self-repair is on, it quarantines the node. The node has not taken
+// part in the cluster yet at this point. Any other error is returned.
 func (n *Node) quarantineAfter(failure error) error {
 	if failure == nil || !n.config.SelfRepair {
 		return failure

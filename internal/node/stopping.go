@@ -2,9 +2,9 @@ package node
 
 import "context"
 
-// AwaitStop returns once this node can stop without costing the cluster its majority, once waiting
-// cannot help, or when ctx ends. The node serves as usual meanwhile. Afterwards the leader counts
-// it as unavailable, so the caller must close it.
+// AwaitStop waits until this node can stop without costing the cluster its majority. It also
+// returns if waiting cannot help, or when ctx ends. The node serves as usual meanwhile. Afterwards
+// the leader counts the node as unavailable, so the caller must close it.
 func (n *Node) AwaitStop(ctx context.Context) {
 	c := n.joined()
 	if c == nil {

@@ -3,8 +3,9 @@ package node
 import "time"
 
 // ticker schedules the loop's ticks, at multiples of a period since the node's start. Like
-// time.Ticker, it drops the ticks that a slow or paused process misses. It can also skip ticks,
-// which are then counted without waking the process (docs/adr/0037).
+// time.Ticker, it drops the ticks that a slow or paused process misses. For an idle node it can
+// also skip ticks on purpose: those do not wake the process, and are counted afterwards
+// (docs/adr/0037).
 //
 // Its times are durations since the node's start. A loop turn calls takeSkipped, then takeDue if
 // the timer has fired, and then schedule. loop.mu guards the ticker.

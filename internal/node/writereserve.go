@@ -12,8 +12,8 @@ import (
 // used up a bounded reserve of memory.
 
 const (
-	// maxReserveWrite is the size in bytes of the largest command that is accepted while the reserve
-	// is unused.
+	// maxReserveWrite is the size in bytes of the largest command that the reserve accepts. The limit
+	// shrinks from this value as the reserve is used up.
 	maxReserveWrite = 4 << 10
 	// reserveWriteOverhead is about how much memory a write takes in the log besides its command.
 	reserveWriteOverhead = 256
@@ -26,8 +26,9 @@ const (
 type writeReserve struct{ used atomic.Int64 }
 
 // take reports whether a command of commandBytes fits into a reserve of size bytes, and if so
-// charges it to the reserve. The size limit for a command shrinks as the reserve is used up, so
-// ordinary writes leave space for a shorter one.
+// charges it to the reserve. The size limit for a command shrinks as the reserve is used up. So
+// when ordinary writes no longer fit, there is still space for a shorter write that fixes the
+// state.
 func (r *writeReserve) take(commandBytes int, size int64) bool {
 	left := size - r.used.Load()
 	if left <= 0 || int64(commandBytes) > maxReserveWrite*left/size {
@@ -37,9 +38,9 @@ func (r *writeReserve) take(commandBytes int, size int64) bool {
 	return true
 }
 
-// fitsReserve reports whether the reserve lets the node accept r, a request that frees no space,
-// although space is low. The loop may call it several times for one request, which only uses up the
-// reserve sooner.
+// fitsReserve reports whether r fits into the write reserve, and if so charges it. The node then
+// accepts r although space is low and r frees none. The loop may call fitsReserve several times for
+// one request, which only uses up the reserve sooner.
 func (n *member) fitsReserve(r *api.Request) bool {
 	if !n.applier.keepsLog() || !r.Kind.IsForMachine() {
 		return false

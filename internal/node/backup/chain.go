@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// maxLogBytes is the size at which a log file is closed. It bounds how much a starting node has to
-// read, and how much an incremental copy of the subfolder transfers again.
+// maxLogBytes is the size at which a log file is closed. Only the newest log file grows, so this
+// bounds how much a starting node has to read, and how much an incremental copy of the subfolder
+// must transfer a second time.
 const maxLogBytes = 64 << 20
 
 // chain is the newest full backup of a subfolder and the log files after it, open for appending.
@@ -29,14 +30,14 @@ type chain struct {
 	// that entry.
 	tail *fingerprint
 
-	log *logFile // nil until the next entry
+	log *logFile // the open log file; nil until the next entry is appended
 }
 
 type chainState int
 
 const (
 	chainBroken  chainState = iota // a full backup must come before the next entry
-	chainPending                   // that full backup is being written; the log file is not visible
+	chainPending                   // the chain's full backup is being written; its log file is hidden
 	chainIntact
 )
 
@@ -126,7 +127,8 @@ func (c *chain) trimLog(path string) error {
 			return err
 		}
 	}
-	return f.Sync() // its end may be only in the page cache, and the next file depends on it
+	// Sync the file: its end may be only in the page cache, and the next log file continues from it.
+	return f.Sync()
 }
 
 // checkFiles returns an error if a file of the chain is no longer in the subfolder.
@@ -181,7 +183,8 @@ func (c *chain) append(entries []Entry) error {
 	return c.commitLog()
 }
 
-// commitLog makes the log file visible once the chain is intact, and closes it if it is large.
+// commitLog gives the open log file its name in the subfolder, and closes the file if it is large.
+// It does nothing until the chain is intact.
 func (c *chain) commitLog() error {
 	if c.log == nil || c.state != chainIntact {
 		return nil
@@ -205,8 +208,8 @@ func (c *chain) closeLog() {
 	}
 }
 
-// beginFull prepares for a full backup at index. If the log does not reach that index, the chain
-// starts again there.
+// beginFull prepares for a full backup at index. If the chain is not intact, or its log files end
+// before index, a new chain begins with this backup.
 func (c *chain) beginFull(index uint64) {
 	c.closeLog()
 	if c.state != chainIntact || c.last < index {
@@ -216,7 +219,8 @@ func (c *chain) beginFull(index uint64) {
 
 // finishFull makes a complete full backup the start of the chain.
 func (c *chain) finishFull(path string, full *Full) error {
-	// The names of log files sort by index, and after those of full backups.
+	// Keep only the log files after the new full backup. Comparing paths is enough, because the names
+	// of log files sort by index, and after the names of full backups.
 	next := filepath.Join(c.dir, formatLogName(full.Index+1))
 	c.files = append(slices.DeleteFunc(c.files, func(p string) bool { return p < next }), path)
 	c.state, c.lastFull = chainIntact, full.Created

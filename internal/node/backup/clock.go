@@ -20,7 +20,8 @@ func WallTime(calendar, logTime uint64, fallback time.Time) time.Time {
 // then identifies it as its index does.
 type entryClock struct{ last time.Time }
 
-// next returns the time of the next entry, which the log dates at the millisecond ms.
+// next returns the time to give the next entry. ms is the entry's time according to the log, in
+// whole milliseconds.
 func (c *entryClock) next(ms time.Time) time.Time {
 	switch {
 	case ms.IsZero() || !c.last.Truncate(time.Millisecond).Equal(ms):

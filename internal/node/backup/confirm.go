@@ -14,17 +14,19 @@ import (
 
 const (
 	confirmTimeout = 2 * time.Second  // limits one ReadIndex request
-	behindTimeout  = 10 * time.Second // how long attempts may fail before a warning
+	behindTimeout  = 10 * time.Second // how long the node may lag or lack a leader before a warning
 )
 
-// checkpoint means that index covers every write that was acknowledged before the time at.
+// checkpoint is the result of a ReadIndex request. The log up to index holds every write that was
+// acknowledged before the time at.
 type checkpoint struct {
 	at    time.Time
 	index uint64
 }
 
-// confirm renews the checkpoint with a ReadIndex request at each flushInterval, until ctx ends. It
-// raises a warning if, for behindTimeout, the node gets no checkpoint or has not applied its index.
+// confirm renews the checkpoint with a ReadIndex request at each flushInterval, until ctx ends. A
+// round fails if the request fails, or if the node has not applied the returned index. confirm
+// raises a warning once all rounds have failed for behindTimeout.
 func (c *Continuous) confirm(ctx context.Context) {
 	var failingSince time.Time
 	for ; ctx.Err() == nil; sleep(ctx, flushInterval) {
@@ -40,7 +42,8 @@ func (c *Continuous) confirm(ctx context.Context) {
 			failingSince = time.Time{}
 			c.config.Warnings.Clear(warning.BackupBehind, "")
 		case failingSince.IsZero():
-			// Use the current time rather than began, because the whole process may have been suspended.
+			// Count from now rather than from began. The whole process may have been suspended during the
+			// request, and that time must not trigger the warning.
 			failingSince = time.Now()
 		case time.Since(failingSince) >= behindTimeout && ctx.Err() == nil:
 			c.config.Warnings.Set(warning.BackupBehind, "", fmt.Sprintf("the continuous backup to %s "+

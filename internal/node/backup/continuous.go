@@ -19,16 +19,17 @@ import (
 type Options struct {
 	Folder string        // the node's subfolder is created in it
 	Every  time.Duration // the interval between full backups
-	Keep   time.Duration // any moment of this period stays restorable
+	Keep   time.Duration // how far into the past every moment stays restorable
 }
 
 // Config connects a continuous backup to its node.
 type Config struct {
 	Options
-	Service string // see Origin
-	DataDir string // the node's data directory, which gets the mountFile
+	Service string // the value for Origin.Service
+	DataDir string // the node's data directory, in which the mountFile is stored
 	Queue   *Queue
-	// Freeze returns the node's current state. The entries up to it are in Queue by then.
+	// Freeze returns the node's current state. When it returns, all entries that the state includes
+	// have been added to Queue.
 	Freeze func(context.Context) (*Full, error)
 	// ReadIndex returns an index that covers all committed entries, or false if no leader confirms
 	// one before the context ends.
@@ -64,9 +65,9 @@ type Continuous struct {
 	progress   atomic.Pointer[time.Time]
 	job        atomic.Pointer[fullJob] // nil while no full backup is written
 	checkpoint atomic.Pointer[checkpoint]
-	written    atomic.Uint64 // the last index of the chain, when that was last intact
-	// unusableFull is the path of the newest full backup if the scrubber has found that it, and the
-	// log files after it, do not restore the latest state.
+	written    atomic.Uint64 // chain.last when the chain was last intact and up to date, or 0
+	// unusableFull is set if the scrubber has found that the newest full backup and the log files
+	// after it do not restore the latest state. It is the path of that full backup.
 	unusableFull atomic.Pointer[string]
 
 	// These are set once the queue has started.
@@ -80,10 +81,10 @@ type Continuous struct {
 	deleteErr     error
 	lastRepair    time.Time // when a full backup last replaced an unusable chain
 	repairBackoff time.Duration
-	unsavedMount  mountRecord // zero unless writing the mountFile has failed
+	unsavedMount  mountRecord // the record that could not be written to the mountFile, or zero
 }
 
-// attempt is the result of the last attempt at something that is retried.
+// attempt holds the error of a failed backup operation, and the earliest time for its retry.
 type attempt struct {
 	err     error
 	retryAt time.Time
@@ -99,7 +100,7 @@ type fullJob struct {
 	full     *Full
 	path     string
 	progress atomic.Pointer[time.Time]
-	bytes    int64 // valid once done is closed, like err
+	bytes    int64 // the size of the backup; bytes and err are valid once done is closed
 	err      error
 	done     chan struct{}
 }
@@ -141,8 +142,9 @@ func (c *Continuous) Close() {
 }
 
 func (c *Continuous) run(ctx context.Context) {
-	// Locate the folder before waiting for the queue. Nodes that share a folder then all examine it
-	// before their new cluster forms, and so before one of them creates it.
+	// Examine the folder before waiting for the queue, which starts only once the cluster has formed.
+	// If several nodes share a folder that is missing, each then sees that before any of them creates
+	// it.
 	q, first := c.config.Queue, locate(c.config.Folder)
 	select {
 	case <-q.started:
@@ -166,7 +168,7 @@ func (c *Continuous) run(ctx context.Context) {
 		}
 		if dropped, _ := q.bounds(); c.chain == nil || c.chain.state == chainBroken ||
 			dropped > c.chain.last {
-			backlog = nil // the backlog cannot be written now
+			backlog = nil // do not wake for queued entries, which cannot be appended now
 		}
 		select {
 		case <-tick.C:
@@ -212,7 +214,8 @@ func (c *Continuous) step(ctx context.Context) {
 	}
 }
 
-// isChainUnusable reports whether the scrubber has found a problem that no later full backup fixed.
+// isChainUnusable reports whether the scrubber has found that the chain cannot restore the latest
+// state, and no newer full backup has replaced the chain since.
 func (c *Continuous) isChainUnusable() bool {
 	path := c.unusableFull.Load()
 	return path != nil && slices.Contains(c.chain.files, *path)
@@ -311,7 +314,8 @@ func (c *Continuous) startFull(ctx context.Context) error {
 	var full *Full
 	if dropped, _ := q.bounds(); dropped == 0 && q.start.IsNew && c.chain.last == 0 &&
 		c.chain.state == chainBroken {
-		// A new node starts from the initial state, so that even its first writes can be undone.
+		// The first backup of a new node is the initial state at index 0, so that a restore can undo even
+		// the first writes.
 		full = &Full{Header: Header{Created: time.Now(), FirstMembers: q.start.Members}}
 		full.Time = c.started.Truncate(time.Millisecond)
 	} else {
@@ -389,7 +393,8 @@ func (c *Continuous) collectFull() error {
 		return nil
 	}
 	if c.isChainUnusable() {
-		// A disk that damages every file must not be filled with full backups.
+		// Back off between repairs. Otherwise a disk that damages every file would be filled with full
+		// backups.
 		if time.Since(c.lastRepair) > 2*c.config.Every {
 			c.repairBackoff = 0
 		}
@@ -433,7 +438,8 @@ func (c *Continuous) watch(ctx context.Context) {
 		if job := c.job.Load(); job != nil {
 			idle = max(idle, time.Since(*job.progress.Load()))
 		}
-		// One observation is not enough: the whole process may have been suspended.
+		// Warn only if two checks in a row see a stall. A single one may only mean that the whole process
+		// was suspended.
 		if stalls++; idle < stallTimeout-time.Second {
 			stalls = 0
 			c.config.Warnings.Clear(warning.BackupStalled, "")

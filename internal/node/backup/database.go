@@ -14,7 +14,7 @@ func NeedsDatabase(src *storage.Source) bool {
 	}
 	content, err := src.Content()
 	if err != nil {
-		return false // the next read reports it
+		return false // the next read of src reports the error
 	}
 	defer content.Close()
 	return statemachine.IsReference(content)

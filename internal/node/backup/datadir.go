@@ -87,9 +87,9 @@ func LastTime(src *storage.Source) time.Time {
 	return last
 }
 
-// readLog visits the entries of a data directory, with the times that an applier would give them.
-// Without a state machine it cannot know all requests that an applier skips, but it does skip the
-// batches that a node sent twice, or out of order.
+// readLog calls visit for the entries of a data directory, with the times that an applier would
+// give them. It marks the requests of duplicate and out-of-order batches as skipped. An applier may
+// skip further requests, which readLog cannot determine without a state machine.
 func readLog(src *storage.Source, point statemachine.Point, visit func(*Entry) bool) error {
 	if src.Entries == nil {
 		return nil

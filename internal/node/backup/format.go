@@ -83,7 +83,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type Origin struct {
 	Cluster string `json:"cluster_id"`
 	Node    uint64 `json:"node_id"`
-	Service string `json:"service"` // gateway.Application.DataName; "" if it is unknown
+	Service string `json:"service"` // the service's name (gateway.Application.DataName), or ""
 }
 
 // Position is a place in the log: an entry, or the state after that entry.
@@ -125,7 +125,9 @@ type DamageError struct {
 	Offset int64 // the start of the first record that cannot be read
 	Detail string
 	Cut    bool // the file ends too early, and is intact before Offset
-	Failed bool // the node failed to write its state; Detail has its error, and Cut is set too
+	// Failed means that the node could not write its state. Detail then has the node's error, and Cut
+	// is set too.
+	Failed bool
 }
 
 func (e *DamageError) Error() string {
@@ -223,7 +225,7 @@ type decoder struct {
 	from    *bufio.Reader
 	file    string // for errors
 	start   int64  // the offset of the current record
-	end     int64  // the offset after it
+	end     int64  // the offset after the current record
 	chain   uint32
 	payload bytes.Buffer
 }
@@ -291,12 +293,14 @@ func (d *decoder) next() (kind uint32, payload []byte, err error) {
 	fields := codec.NewDecoder(prefix[:])
 	kind, length, sum, chain := fields.Uint32(), fields.Uint32(), fields.Uint32(), fields.Uint32()
 	switch {
-	case prefix == [prefixBytes]byte{} && d.onlyZerosLeft(): // as after a power failure
+	// A power failure can leave zeros at the end of a file.
+	case prefix == [prefixBytes]byte{} && d.onlyZerosLeft():
 		return 0, nil, d.cut(d.start)
 	case chain != crc32.Update(d.chain, castagnoli, prefix[:prefixBytes-4]):
 		return 0, nil, d.damaged("the checksum of a record's prefix is wrong")
 	}
-	// The buffer grows with the bytes that arrive, not with the length that was announced.
+	// Grow the buffer only as bytes arrive, so that a huge length in the prefix does not cause a huge
+	// allocation.
 	d.payload.Reset()
 	if n, err := io.CopyN(&d.payload, d.from, int64(length)); err == io.EOF {
 		return 0, nil, d.cut(d.start + prefixBytes + n)

@@ -11,8 +11,8 @@ import (
 // Full is a frozen state that can be written as a full backup.
 type Full struct {
 	Header // WriteTo fills in its version and kind
-	// State is the result of statemachine.State.Snapshot. It is nil at index 0, where the state is the
-	// application's initial state.
+	// State is the frozen state, which may be written only once. It is nil at index 0, where the
+	// backup stands for the application's initial state.
 	State io.WriterTo
 	// Applied returns the node's applied index, from which WriteTo detects that the node is busy. If
 	// it is nil, WriteTo never pauses.
@@ -72,7 +72,7 @@ type stateWriter struct {
 
 	applied   func() uint64
 	index     uint64    // the last result of applied
-	busyUntil time.Time // busyInterval after that result was first seen
+	busyUntil time.Time // the node counts as busy until this time
 	resumed   time.Time // when the encoding of the current chunk began
 }
 
@@ -102,7 +102,8 @@ func (w *stateWriter) pause() {
 }
 
 // Verify reads a full backup to its end, and returns its header. name identifies the file in error
-// messages. An error is a *DamageError, ErrNewerFormat, ErrLogFile, or the reader's own error.
+// messages. An error is a *DamageError, ErrNewerFormat, ErrLogFile, ErrExport, or the reader's own
+// error.
 func Verify(from io.Reader, name string) (Header, error) {
 	d, err := newDecoder(from, name)
 	if err != nil {

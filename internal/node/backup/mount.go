@@ -15,8 +15,9 @@ import (
 
 // If the backup disk is not mounted, the folder's path leads to the disk that holds the mount
 // point, which is often the disk of the data directory. A backup there is better than none, so the
-// node continues, with a warning. It stores the folder's location in a file. Otherwise, at its next
-// start, it would mistake the folder that it has created for the real one.
+// node creates the folder and continues, with a warning. It records in a file where it first found
+// the folder. Without that record, at its next start, it would mistake the folder that it has
+// created for the real one.
 
 // mountFile is the name of the file in the data directory that holds a mountRecord.
 const mountFile = "backup-folder"
@@ -25,7 +26,8 @@ const mountFile = "backup-folder"
 type mountRecord struct {
 	Folder     string `json:"folder"`
 	MountPoint string `json:"mount_point"` // where Folder's file system is mounted
-	// Missing is the topmost directory that did not exist, if more than Folder itself was missing.
+	// Missing is the topmost directory of the path that the node had to create. It is empty if
+	// Folder's parent existed.
 	Missing string `json:"missing,omitempty"`
 }
 
@@ -58,19 +60,19 @@ func isSameDevice(a, b string) bool {
 }
 
 // checkMount compares now, the folder's current place, with the stored mountRecord, and updates the
-// warning. Missing directories count only at the start (isStart). If they vanish later, a person is
-// working on them.
+// warning that the backup disk may not be mounted. Missing directories cause that warning only when
+// the node starts (isStart). Directories that vanish later are taken to be an operator's doing.
 func (c *Continuous) checkMount(now place, isStart bool) {
 	if now.mountPoint == "" {
-		return // writing fails too, and reports the cause
+		return // the folder cannot be examined; the next write to it reports the cause
 	}
 	folder, path := c.config.Folder, filepath.Join(c.config.DataDir, mountFile)
 	record := c.unsavedMount
 	if text, err := os.ReadFile(path); err == nil && record.Folder == "" {
 		_ = json.Unmarshal(text, &record) // a damaged record is replaced
 	}
-	// Keep the record if the folder is on the same file system as before, or on one that is mounted
-	// further up the path, as after an unmount.
+	// Keep the record if the folder's mount point is the recorded one, or an ancestor of it. An
+	// ancestor means that the recorded file system is unmounted, which causes the warning below.
 	isKnown := record.Folder == folder &&
 		strings.HasPrefix(record.MountPoint+"/", strings.TrimSuffix(now.mountPoint, "/")+"/")
 	if !isKnown {
@@ -87,7 +89,7 @@ func (c *Continuous) checkMount(now place, isStart bool) {
 	if !isKnown || c.unsavedMount.Folder != "" {
 		text, _ := json.Marshal(record) // encoding strings cannot fail
 		if c.unsavedMount = (mountRecord{}); os.WriteFile(path, append(text, '\n'), 0o600) != nil {
-			c.unsavedMount = record // the data directory may be full
+			c.unsavedMount = record // retry at the next check; the data directory may be full
 		}
 	}
 	var cause string

@@ -83,8 +83,8 @@ func (f *NewFile) Commit() error {
 	return syncDir(filepath.Dir(f.path))
 }
 
-// Close closes the file, and deletes it unless it was committed. Sync and Commit have reported the
-// errors that matter.
+// Close closes the file, and deletes it unless it was committed. It returns no error, because Sync
+// and Commit report any failure to store the content.
 func (f *NewFile) Close() {
 	f.file.Close()
 	if f.temp != "" {
@@ -95,7 +95,7 @@ func (f *NewFile) Close() {
 func syncDir(path string) error {
 	dir, err := os.Open(path)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil // a drop box: it may be written but not read
+		return nil // a write-only directory cannot be opened, and so cannot be synced
 	} else if err != nil {
 		return err
 	}

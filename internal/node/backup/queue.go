@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// maxQueueBytes bounds the entries that wait for the folder. They share their data with the
-	// node's log for as long as that is in memory.
+	// maxQueueBytes limits the size of the entries that wait to be written to the folder. They share
+	// their data with the node's log, for as long as the log keeps them in memory.
 	maxQueueBytes = 32 << 20
-	// wakeBytes is the backlog at which Continuous does not wait for its next tick.
+	// wakeBytes is the size of the queued entries at which Continuous writes them at once, instead of
+	// at its next tick.
 	wakeBytes = 2 << 20
 	// entryOverhead is about the size of an Entry without its data.
 	entryOverhead = 128
@@ -28,7 +29,7 @@ type Queue struct {
 	jumped  chan struct{} // signals that the replay has ended, or that a snapshot was installed
 
 	mu      sync.Mutex
-	entries []Entry // consecutive, up to last
+	entries []Entry // consecutive entries; the newest has the index last
 	last    uint64  // the node's applied index
 	bytes   int
 	clock   entryClock
@@ -38,9 +39,9 @@ type Queue struct {
 type Start struct {
 	Cluster   string
 	Node      uint64
-	Applied   uint64        // the index of its snapshot, or 0
-	Committed uint64        // it replays its log up to here without a leader
-	IsNew     bool          // it has no snapshot and no entries
+	Applied   uint64        // the index of the node's snapshot, or 0
+	Committed uint64        // the commit index on its disk; it replays its log up to there
+	IsNew     bool          // the node has no snapshot and no entries
 	Members   []raft.NodeID // the voters as of Applied
 }
 
@@ -58,8 +59,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// replayEnd returns the index at which the node has replayed its log after a start, and at least 1.
-// A full backup is not worth making earlier, because it would be out of date at once.
+// replayEnd returns the index up to which the node replays its own log after a start, but at least
+// 1. A full backup at a lower index would be out of date at once, so none is made.
 func (q *Queue) replayEnd() uint64 { return max(1, q.start.Committed) }
 
 // Start stores s, and lets Continuous begin to write. It must be called once, before Add and Skip.
@@ -70,8 +71,8 @@ func (q *Queue) Start(s Start) {
 	}
 }
 
-// Add appends the entries that were just applied. done has the results of the last len(done)
-// entries. The earlier entries are left out, because a snapshot already covered them.
+// Add queues the entries that were just applied. done has one result for each of the last len(done)
+// entries. Add ignores the entries before those, which a snapshot had already covered.
 func (q *Queue) Add(entries []raft.Entry, done []statemachine.EntryDone) {
 	if q == nil {
 		return
@@ -89,7 +90,8 @@ func (q *Queue) Add(entries []raft.Entry, done []statemachine.EntryDone) {
 			signal(q.jumped)
 		}
 	}
-	for q.bytes > maxQueueBytes && len(q.entries) > 2 { // the largest entries must fit too
+	// Always keep two entries, so that even entries of the maximum size can pass through the queue.
+	for q.bytes > maxQueueBytes && len(q.entries) > 2 {
 		q.dropOldest()
 	}
 	if q.bytes >= wakeBytes {
@@ -114,8 +116,8 @@ func (q *Queue) dropOldest() {
 	q.entries = q.entries[1:]
 }
 
-// bounds returns the indexes between which the queue has all entries: those above dropped, up to
-// and including last.
+// bounds returns the range of the queued entries: their indexes are above dropped, and at most
+// last.
 func (q *Queue) bounds() (dropped, last uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

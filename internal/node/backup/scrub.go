@@ -35,9 +35,9 @@ const (
 
 // scrubbed is the result of reading a file.
 type scrubbed struct {
-	info fs.FileInfo // from before the read
+	info fs.FileInfo // the file's metadata just before the read
 	at   time.Time
-	last uint64 // the last index in it that can be read
+	last uint64 // the last readable index in the file
 	err  error
 }
 
@@ -54,15 +54,15 @@ func (c *Continuous) scrub(ctx context.Context) {
 	s := &scrubber{Continuous: c, files: map[string]scrubbed{}}
 	for ; ctx.Err() == nil; sleep(ctx, scrubInterval) {
 		written := c.written.Load()
-		// The appending goroutine reports a subfolder that cannot be listed.
+		// Ignore an error here, because the appending goroutine lists the subfolder too, and reports it.
 		if l, err := list(c.dir); err == nil {
 			s.checkFiles(ctx, l, written)
 		}
 	}
 }
 
-// checkFiles verifies the files in l, and updates the warning. The files must hold all entries up
-// to the index written.
+// checkFiles verifies the files in l, and updates the warning. written is the last index that the
+// files are expected to hold.
 func (s *scrubber) checkFiles(ctx context.Context, l listing, written uint64) {
 	all, current := slices.Concat(l.fulls, l.logs), l.current()
 	s.plan(l, all)
@@ -133,8 +133,9 @@ func (s *scrubber) plan(l listing, all []listedFile) {
 	}
 }
 
-// checkChain returns an error unless a full backup and the log files after it are intact, and have
-// every entry up to written. The appending goroutine notices if the full backup is missing.
+// checkChain verifies files, which are a full backup and the log files after it. It returns an
+// error if one is damaged, or if an entry up to the index written is missing. It does not report a
+// missing full backup, because the appending goroutine detects that.
 func (s *scrubber) checkChain(ctx context.Context, files []listedFile, written uint64) (err error) {
 	var last uint64
 	for i, f := range files {
@@ -142,7 +143,7 @@ func (s *scrubber) checkChain(ctx context.Context, files []listedFile, written u
 			return fmt.Errorf("entries %d to %d are missing", last+1, f.index-1)
 		}
 		if last, err = s.verify(ctx, f); errors.Is(err, fs.ErrNotExist) {
-			return nil // the listing is outdated
+			return nil // the file was deleted after the listing was made
 		} else if err != nil {
 			return err
 		}
@@ -153,9 +154,10 @@ func (s *scrubber) checkChain(ctx context.Context, files []listedFile, written u
 	return nil
 }
 
-// verify returns the last index in a file. It reads the file, unless it has a recent result and the
-// file is unchanged. If the newest log file has grown since a recent read that found it intact,
-// verify does not read it, and returns math.MaxUint64.
+// verify checks a file, and returns the last index in it. It reuses a recent result if the file is
+// unchanged. The newest log file grows all the time, so if it was intact at a recent read and has
+// grown since, verify does not read it again. It then returns math.MaxUint64, which passes any
+// check for missing entries.
 func (s *scrubber) verify(ctx context.Context, f listedFile) (last uint64, err error) {
 	info, err := os.Stat(f.path)
 	if err != nil {
@@ -225,8 +227,9 @@ func (r *pacedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// setAside keeps a damaged file under a name that a restore ignores, and returns that path. The
-// entries of a log file that come before the damage stay in use.
+// setAside keeps a damaged file under a name that a restore ignores, and returns that path. A log
+// file with an intact header is copied to that path, and the original is truncated at the damage,
+// so that its earlier entries stay in use.
 func setAside(damage *DamageError) (aside string, err error) {
 	aside = fmt.Sprintf("%s.%d%s", damage.File, damage.Offset, damagedSuffix)
 	if !logName.MatchString(filepath.Base(damage.File)) || damage.Offset <= HeaderOffset {

@@ -13,28 +13,28 @@ import (
 // out nothing.
 type Before struct {
 	Index uint64
-	Time  time.Time // stands for the first entry with this time or a later one
+	Time  time.Time // selects the first entry whose time is Time or later
 }
 
 // ErrOutOfRange means that a source does not have the state just before the requested entry. That
 // state is older than the source's first range, or lies in a gap between two ranges.
 var ErrOutOfRange = errors.New("the source does not have that moment")
 
-// ErrFuture means that a source ends before the requested time, and that this time is in the
-// future. A user gives the time of a mistake that the restore should undo. So a future time must be
-// wrong, and the restore would include the mistake.
+// ErrFuture means that the requested time is after the end of the source, and in the future. A user
+// passes the time of a mistake that the restore should undo, so a future time must be wrong.
+// Accepting it would restore everything, including the mistake.
 var ErrFuture = errors.New("that time is in the future")
 
 // Selection is the part of a source that restores one moment.
 type Selection struct {
 	storage.Source
-	Last    Position // the last entry that it includes
-	LeftOut uint64   // how many entries of the source it lacks, in whole or in part
+	Last    Position // the last entry of the selection
+	LeftOut uint64   // how many later entries of the source are left out, in whole or in part
 }
 
-// Select returns the newest snapshot that precedes the first entry to leave out, and the entries
-// between the two. The argument before identifies that entry. Select fails with ErrOutOfRange,
-// ErrFuture or a read error.
+// Select returns the data that restores the state just before the entry that before identifies: the
+// newest snapshot that precedes the entry, and the entries between the two. It fails with
+// ErrOutOfRange, ErrFuture or a read error.
 func (s *Source) Select(before Before) (*Selection, error) {
 	r, index, err := s.locate(before)
 	if err != nil {
@@ -108,7 +108,9 @@ func (s *Source) locateTime(t time.Time) (*Range, uint64, error) {
 
 // beginsBefore reports whether all entries in the range's first snapshot are older than t.
 func (r *Range) beginsBefore(t time.Time) (bool, error) {
-	// The time of a snapshot lacks the microseconds, and that of an empty state may be unknown.
+	// A snapshot's time has only whole milliseconds, so compare t with the end of that millisecond. If
+	// that does not decide, or the time is unknown, as it may be for an empty state, compare t with
+	// the first command after the snapshot.
 	if !r.First.Time.IsZero() && t.After(endOfMillisecond(r.First.Time)) {
 		return true, nil
 	}

@@ -96,8 +96,8 @@ func IsSubfolder(dir string) bool {
 }
 
 // Open verifies a full backup, a subfolder or a stopped node's data directory, and returns it as a
-// Source. It changes nothing. It fails with a *DamageError, ErrNewerFormat, ErrNoFull, an error of
-// recovery.Open or an error of the file system. The caller must call Close.
+// Source. It changes nothing. It fails with a *DamageError, ErrNewerFormat, ErrNoFull, ErrLogFile,
+// ErrExport, an error of recovery.Open or an error of the file system. The caller must call Close.
 func Open(path string, progress Progress) (*Source, error) {
 	info, err := os.Stat(path)
 	switch {
@@ -115,14 +115,14 @@ func Open(path string, progress Progress) (*Source, error) {
 	return fileSource(h, func() (io.ReadCloser, error) { return openState(path, h, progress) }), nil
 }
 
-// OpenStream reads only the header of a full backup that can be read once, such as a pipe. Damage
-// is reported when the state is read.
+// OpenStream opens a full backup from a stream that can be read only once, such as a pipe. It reads
+// only the header, so damage is reported later, when the state is read.
 func OpenStream(from io.Reader, name string, progress Progress) (*Source, error) {
 	d, err := newDecoder(countingReader{from, progress}, name)
 	if err == nil {
 		err = d.checkFull()
 	}
-	if err == nil && d.Index == 0 { // no state will be read
+	if err == nil && d.Index == 0 { // a restore reads no state at index 0, so verify the rest now
 		err = d.verifyState()
 	}
 	if err != nil {
@@ -133,7 +133,8 @@ func OpenStream(from io.Reader, name string, progress Progress) (*Source, error)
 	}), nil
 }
 
-// VerifyStream reads a full backup to its end. The source describes it, and cannot be restored.
+// VerifyStream verifies a full backup by reading it to its end. The returned Source only describes
+// the backup, and cannot be used for a restore.
 func VerifyStream(from io.Reader, name string, progress Progress) (*Source, error) {
 	h, err := Verify(countingReader{from, progress}, name)
 	if err != nil {
@@ -148,7 +149,7 @@ func fileSource(h Header, open func() (io.ReadCloser, error)) *Source {
 	return s
 }
 
-// Close releases a data directory, so that its node can start.
+// Close unlocks the source if it is a data directory, so that the directory's node can start.
 func (s *Source) Close() {
 	if s.release != nil {
 		s.release()
@@ -184,7 +185,8 @@ func verifyFull(path string, progress Progress) (Header, error) {
 	return Verify(countingReader{f, progress}, path)
 }
 
-// openState returns the state in a full backup, which was verified with the header h.
+// openState returns a reader of the state in the full backup at path. h is the header that the file
+// had when it was verified; openState fails if the file was replaced since.
 func openState(path string, h Header, progress Progress) (io.ReadCloser, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -204,8 +206,8 @@ func openState(path string, h Header, progress Progress) (io.ReadCloser, error) 
 	}{&stateReader{decoder: d}, f}, nil
 }
 
-// openSubfolder verifies every file of a subfolder. It skips files that vanish meanwhile, because
-// the node may be running, and deletes obsolete ones.
+// openSubfolder verifies every file of a subfolder. It skips files that vanish meanwhile, because a
+// running node may delete obsolete files at any time.
 func openSubfolder(dir string, progress Progress) (*Source, error) {
 	l, err := list(dir)
 	if err != nil {
@@ -273,7 +275,9 @@ type scannedLog struct {
 func (s *Source) scanLogs(files []listedFile, progress Progress) (logs []scannedLog, _ error) {
 	for _, f := range files {
 		if n := len(logs); n > 0 && logs[n-1].torn != nil {
-			return nil, logs[n-1].torn // a node completes or trims a file before it begins the next
+			// Only the newest log file may end within a record, because a node completes or trims a file
+			// before it begins the next.
+			return nil, logs[n-1].torn
 		}
 		log := scannedLog{path: f.path, run: run{first: f.index}}
 		log.read = func(visit func(*Entry) bool) error {
@@ -299,9 +303,9 @@ func (s *Source) scanLogs(files []listedFile, progress Progress) (logs []scanned
 	return logs, nil
 }
 
-// link builds s.Ranges from snapshots and runs. It leaves out runs that no snapshot leads up to. A
-// copy of a subfolder has such runs if the node deleted obsolete files while the copy was being
-// made.
+// link builds s.Ranges by attaching each run of entries to the snapshot or run that it continues.
+// It leaves out runs that continue nothing. A copy of a subfolder has such runs if the node deleted
+// obsolete files while the copy was being made.
 func (s *Source) link(snapshots []snapshot, runs []run) {
 	for _, base := range snapshots {
 		if n := len(s.Ranges); n == 0 || base.Index > s.Ranges[n-1].Last.Index {

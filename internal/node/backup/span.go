@@ -6,7 +6,7 @@ import (
 )
 
 // Span returns when the oldest full backup of a subfolder was created, and the subfolder's newest
-// position. It reads only the end of the subfolder, so unlike Open it is quick, and does not verify
+// position. It normally reads only the newest file, so unlike Open it is quick, and does not verify
 // the backup.
 func Span(dir string) (begin time.Time, end Position, err error) {
 	l, err := list(dir)
@@ -30,7 +30,7 @@ func Span(dir string) (begin time.Time, end Position, err error) {
 				return true
 			})
 		})
-		if found { // the newest log file may end within a record
+		if found { // ignore err, because the newest log file may end within a record
 			return l.fulls[0].created, end, nil
 		}
 	}

@@ -10,14 +10,15 @@ import (
 // state keeps the old version of all overwritten data in memory. So while memory is short, Spool
 // writes the state to a temporary file at full speed, and copies it from there to the destination.
 type Spool struct {
-	State io.WriterTo // it is written on another goroutine, and must not panic
+	State io.WriterTo // its WriteTo runs on another goroutine, and must not panic
 	Dir   string      // for the temporary file
-	// ShouldSpill reports whether the next chunk should go to the file. If writing the file fails, the
-	// state waits for the destination.
+	// ShouldSpill reports whether the next chunk should go to the temporary file. Once a write to that
+	// file has failed, the remaining chunks go straight to the destination, at its speed.
 	ShouldSpill func() bool
 }
 
-// spillCheckInterval is how often a state that waits for its destination calls ShouldSpill.
+// spillCheckInterval is how often ShouldSpill is called again while a chunk waits for a slow
+// destination.
 const spillCheckInterval = 20 * time.Millisecond
 
 // spoolPart describes the next output for the destination: first the temporary file up to the
@@ -55,7 +56,9 @@ type spoolWriter struct {
 	aborted chan struct{}
 	check   <-chan time.Time
 
-	next, sent []byte // two chunks: the destination may still use the one that was sent last
+	// next and sent are chunk buffers that alternate, because the destination may still be reading the
+	// chunk that was sent last.
+	next, sent []byte
 	file       *os.File
 	fileBytes  int64
 	fileErr    error
@@ -93,7 +96,7 @@ func (w *spoolWriter) spill(chunk []byte) bool {
 		if w.file, w.fileErr = os.CreateTemp(w.Dir, "spool-*.tmp"); w.fileErr != nil {
 			return false
 		}
-		_ = os.Remove(w.file.Name()) // so that a crash frees its space
+		_ = os.Remove(w.file.Name()) // unlink it now, so that a crash leaves no file behind
 	}
 	if _, w.fileErr = w.file.Write(chunk); w.fileErr != nil {
 		return false

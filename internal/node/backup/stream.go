@@ -7,27 +7,29 @@ import (
 	"time"
 )
 
-// Stream is the destination of a full backup whose reader gives up if no bytes arrive.
+// Stream is a destination for a full backup, such as a download, whose reader times out if no bytes
+// arrive. Full.WriteTo sends keepalives to a Stream.
 type Stream interface {
 	io.Writer
 	// Push flushes the written bytes to the reader, without waiting for more.
 	Push()
 }
 
-// A state may take long to produce its next bytes, for example if its database is copied to a file
-// first. Meanwhile a Stream gets an empty state record at each keepaliveInterval, up to
-// maxKeepalives in a row.
+// A frozen state may take long to produce its next bytes, for example if the program first copies
+// its database to a file. Meanwhile a Stream gets an empty state record as a keepalive at each
+// keepaliveInterval, up to maxKeepalives in a row.
 const (
 	keepaliveInterval = 500 * time.Millisecond
 	maxKeepalives     = int(time.Hour / keepaliveInterval)
 	maxFailureBytes   = 1 << 10
 )
 
-// keepalive passes the state's writes on, and lets a timer write keepalive records between them.
+// keepalive forwards the bytes that a frozen state writes. Its mutex lets a timer insert keepalive
+// records between those writes.
 type keepalive struct {
 	mu     sync.Mutex
 	state  io.Writer
-	silent int // intervals since the state has written
+	silent int // how many keepaliveIntervals have passed since the last Write
 }
 
 func (k *keepalive) Write(b []byte) (int, error) {
@@ -55,9 +57,10 @@ func (k *keepalive) run(done <-chan struct{}, send func()) {
 	}
 }
 
-// streamState writes the state like writeState, and sends keepalives while the state writes
-// nothing. e writes to the Stream through out. If the state fails after the first bytes were sent,
-// a last record gives the reader the cause.
+// streamState writes the state to records like writeState, and sends keepalives while the state
+// writes nothing. The output passes from records through the encoder e and the buffer out to the
+// Stream. If the state fails after the first bytes were sent, a failure record gives the reader the
+// cause.
 func (f *Full) streamState(to Stream, out *bufio.Writer, e *encoder, records io.Writer) error {
 	send := func(kind uint32, payload string) {
 		if e.record(kind, []byte(payload)); out.Flush() == nil {
@@ -68,7 +71,7 @@ func (f *Full) streamState(to Stream, out *bufio.Writer, e *encoder, records io.
 	var running sync.WaitGroup
 	running.Go(func() { k.run(done, func() { send(recordState, "") }) })
 	stop := sync.OnceFunc(func() { close(done); running.Wait() })
-	defer stop() // the state may panic
+	defer stop() // also stop the keepalives if the state's WriteTo panics
 	err := f.writeState(k)
 	if stop(); err != nil && e.written > int64(out.Buffered()) {
 		cause := err.Error()

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// A subfolder holds full backups and log files. Continuous keeps three rules, so that a copy made
-// at any time restores:
+// A subfolder holds full backups and log files. Continuous keeps three rules, so that a copy of the
+// subfolder can be restored, whenever it was made:
 //
 //   - A file appears only when it can be used: a full backup when it is complete, and a log file
 //     when the full backup and the log files that lead up to it are there.
@@ -52,12 +52,13 @@ func formatLogName(first uint64) string { return fmt.Sprintf("log-%020d.backup",
 // listedFile holds the facts that a file's name encodes.
 type listedFile struct {
 	path    string
-	kind    string    // as in its Header
-	index   uint64    // likewise
+	kind    string    // KindFull or KindLog
+	index   uint64    // equals Header.Index of the file
 	created time.Time // set only for a full backup
 }
 
-// listing has the files of a subfolder, each kind in ascending order. It omits foreign files.
+// listing holds the files of a subfolder, each kind in ascending order. It omits files with unknown
+// names.
 type listing struct {
 	fulls, logs    []listedFile
 	temps, damaged []string // paths

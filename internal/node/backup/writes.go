@@ -36,13 +36,13 @@ func (e *Entry) IsSkipped(request int) bool {
 	return found
 }
 
-// Extend appends a truncated copy of e to the selection. e must be the entry that follows the
-// selection. The copy has the requests kept, which are e.Requests without their last writesLeftOut
-// writes.
+// Extend appends a part of the entry e to the selection, for a restore that stops within e. e must
+// be the entry that follows the selection. kept holds the requests to include, and writesLeftOut is
+// the number of writes at the end of e that they omit.
 //
-// The copy differs from e, so its term is raised by writesLeftOut, which gives each truncation its
-// own term. Otherwise nodes would treat different restored data as equal, because they compare it
-// by index and term (storage.Origin).
+// The appended entry gets the term of e plus writesLeftOut, so that each way of truncating e has
+// its own term. Otherwise nodes would treat different restored data as equal, because they compare
+// it by index and term (storage.Origin).
 func (s *Selection) Extend(e *Entry, kept []api.Request, writesLeftOut int) {
 	content, batches := decodeCommands(e)
 	content.Batches = nil

@@ -9,14 +9,14 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// Stack is the top of one stack in a node's own state machine. Listeners cannot derive it from the
-// log, because they see only the log's last entries, and cannot tell a duplicate from any other
-// request.
+// Stack describes the top of one stack in a node's state machine. Events carry it because listeners
+// cannot derive it from the log: they see only the log's last entries, and cannot recognize
+// duplicate requests.
 type Stack struct {
 	Name  string   `json:"name"`
 	Size  uint64   `json:"size"`
 	Top   []string `json:"top"`   // up to three items, the topmost first
-	Index uint64   `json:"index"` // the applied index at which it was first seen like this
+	Index uint64   `json:"index"` // the applied index at which this top was first observed
 }
 
 // StackTracker passes a Stack from the goroutine that applies the log to a Watcher.
@@ -24,7 +24,7 @@ type StackTracker struct {
 	mu    sync.Mutex
 	top   api.StackTop
 	index uint64
-	stack *Stack // nil: top is not formatted yet
+	stack *Stack // top in its form for events; nil until Stack is called
 }
 
 // Observe records the stack's top from s. Call it after s has changed. It does not allocate.

@@ -9,7 +9,7 @@ type ProcessAction struct {
 	Wait bool   // return only once the action has completed
 
 	Key     string // idempotency key: the action is executed once per key; "": none
-	Request string // with Key: a digest of the request
+	Request string // a digest of the request; used only with Key
 	Check   bool   // only look up Key, and execute nothing
 }
 

@@ -13,10 +13,10 @@ var lookupHost = net.DefaultResolver.LookupHost
 // lookupTimeout allows for two name servers that are down, at the usual 5 s each.
 const lookupTimeout = 12 * time.Second
 
-// ForEachAddress returns a copy of c for each address of a URL's host, so that a node that hangs
-// does not hide the others behind the same name. The copies connect without another lookup. It
-// returns only c if the host is an IP address or localhost, does not resolve, or is reached through
-// a proxy.
+// ForEachAddress returns a copy of c for each IP address of a URL's host. Each copy connects to its
+// own address, without another lookup. So if several nodes share a name, one that hangs does not
+// hide the others. ForEachAddress returns only c if the host is an IP address or localhost, does
+// not resolve, or is reached through a proxy.
 func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentials {
 	r, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil || c.address != "" || r.URL.Hostname() == "localhost" {
@@ -30,7 +30,8 @@ func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentia
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	addresses, _ := lookupHost(ctx, r.URL.Hostname()) // a dial by the name reports the error
+	// The error is ignored: the caller then dials the host name itself, which reports the error.
+	addresses, _ := lookupHost(ctx, r.URL.Hostname())
 	if len(addresses) == 0 {
 		return []Credentials{c}
 	}

@@ -18,7 +18,8 @@ import (
 // net/http: it uses the proxy from the environment, keeps connections alive and follows redirects.
 var Default = &http.Client{CheckRedirect: checkRedirect}
 
-// checkRedirect refuses a redirect from https to http, on which net/http would send the token.
+// checkRedirect refuses a redirect from https to http, because net/http would then send the token
+// unencrypted.
 func checkRedirect(r *http.Request, via []*http.Request) error {
 	switch {
 	case via[len(via)-1].URL.Scheme == "https" && r.URL.Scheme != "https":
@@ -41,7 +42,7 @@ type Credentials struct {
 	Pace    *Pace // adapts the timeout of status requests; may be nil
 	NoProxy bool  // ignore the proxy in the environment
 
-	host, address string // connect to this address of this host; see ForEachAddress
+	host, address string // if set, dial address in place of host; see ForEachAddress
 }
 
 // client returns Default, or a client like it that uses c.TLS and keeps no idle connection.
@@ -49,8 +50,9 @@ func (c Credentials) client() *http.Client {
 	if c.TLS == nil && !c.NoProxy && c.address == "" {
 		return Default
 	}
-	// DisableKeepAlives would send "Connection: close". The node would then close first, and reset the
-	// connection when the client's TLS alert arrives, which ends `kubectl port-forward`.
+	// Close idle connections with MaxIdleConnsPerHost, and not with DisableKeepAlives, which would
+	// send "Connection: close". The node would then close first, and reset the connection when the
+	// client's closing TLS alert arrives. Such a reset ends `kubectl port-forward`.
 	transport := &http.Transport{TLSClientConfig: c.TLS, MaxIdleConnsPerHost: -1}
 	if c.TLS != nil && c.RootCAs != nil {
 		transport.TLSClientConfig = c.TLS.Clone()

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Pace adapts the timeout of one command's status requests, so that they wait longer than
-// StatusTimeout if all nodes are slow. Once a node has answered, a node that is far slower still
-// counts as hung. A Pace is safe for concurrent use. With a nil Pace, the timeout is StatusTimeout.
+// Pace adapts the timeout of one command's status requests to the speed of the nodes. Until a node
+// has answered, a request waits for Limit. After that it waits for twice the slowest answer so far,
+// so that a hung node does not delay the command for long. The timeout is at least StatusTimeout,
+// and exactly that with a nil Pace. A Pace is safe for concurrent use.
 type Pace struct {
 	// Limit is how long a request waits while no node has answered. Zero means StatusTimeout.
 	Limit time.Duration

@@ -41,9 +41,9 @@ func groupLimit(root fs.FS) int64 {
 
 func hasMemory(list string) bool { return slices.Contains(strings.Split(list, ","), "memory") }
 
-// mounts returns the default mount point of the hierarchy that has these controllers, and each
-// mount point that mountinfo lists for it. controllers is "" in cgroup version 2. In a container, a
-// mount may show only the container's own control group.
+// mounts returns the places where a hierarchy of control groups may be mounted: its default mount
+// point, and each one that /proc/self/mountinfo lists. controllers identifies the hierarchy, and is
+// "" in cgroup version 2. In a container, a mount may show only the container's own control group.
 func mounts(root fs.FS, controllers string) []mount {
 	all := []mount{{"/", path.Join("/sys/fs/cgroup", controllers)}}
 	table, _ := fs.ReadFile(root, "proc/self/mountinfo")

@@ -22,10 +22,10 @@ import (
 
 // Guard tracks the memory limit of the process, and reports how much of it the heap uses.
 type Guard struct {
-	limit atomic.Int64 // limits.usable
+	limit atomic.Int64 // the memory that the heap can have (limits.usable)
 	soft  int64        // the last softLimit
-	// collect wakes run. true requests a garbage collection. false only has the collector's limit
-	// adjusted, because the heap may have grown.
+	// collect wakes the goroutine in run. The value true requests a garbage collection. The value
+	// false only requests an update of the collector's limit, because the heap may have grown.
 	collect chan bool
 	closing chan struct{}
 	closed  chan struct{}
@@ -62,9 +62,9 @@ func (g *Guard) Close() {
 // Usage returns the size of the live heap, and the memory that the heap can have, in bytes. limit
 // is 0 if it is not known.
 //
-// live is as of the last garbage collection. If maxLive is not 0, and the heap including its
-// garbage exceeds it, Usage requests another collection, because the live heap may be above or
-// below maxLive.
+// live was measured at the last garbage collection. maxLive is the caller's threshold for live, or
+// 0. If the heap including its garbage exceeds maxLive, Usage requests another collection, to find
+// out whether the live heap exceeds it too.
 func (g *Guard) Usage(maxLive int64) (live, limit int64) {
 	live, withGarbage := heapBytes()
 	if limit = g.limit.Load(); limit == unlimited {
@@ -110,7 +110,8 @@ func (g *Guard) run(fit bool) {
 				g.limit.Store(currentLimits().usable)
 			}
 		case wanted := <-g.collect:
-			// Collect for a tenth of the time at most, and rarely if little has been allocated.
+			// Spend at most a tenth of the time on requested collections. If there is little garbage,
+			// collect at most every two seconds.
 			live, withGarbage := heapBytes()
 			if idle := time.Since(collected); wanted && idle > 10*took &&
 				(withGarbage-live > g.limit.Load()/32 || idle > 2*time.Second) {
@@ -133,7 +134,7 @@ func (g *Guard) run(fit bool) {
 // notable part of an idle node's work.
 type limitPoll struct {
 	heap    int64 // the heap's size including garbage, when the limit was last read
-	seconds int   // since then
+	seconds int   // the seconds since the limit was last read
 }
 
 // isDue reports whether to read the limit now. It is called every second, and normally returns
@@ -167,10 +168,13 @@ func (g *Guard) fitCollector() {
 }
 
 // softLimit returns the value for debug.SetMemoryLimit: the size at which the collector runs at the
-// latest. It stays below limit, to leave a margin for thread stacks and fragmentation. It rises
-// when the live heap comes near it, because the collector would otherwise run continuously. The
-// runtime never unmaps memory, and ulimit -d counts all mapped memory. So once fragmentation has
-// used a part of the margin, softLimit allows less garbage.
+// latest. The result stays below limit, to leave a margin for thread stacks and fragmentation. It
+// rises with the live heap, because the collector would run continuously if no space were left for
+// garbage.
+//
+// If mapped, the memory that the runtime has mapped, is near limit, softLimit allows less garbage.
+// Fragmentation has then used up a part of the margin for good: the runtime never unmaps memory,
+// and ulimit -d counts all of it.
 func softLimit(limit, live, mapped int64) int64 {
 	garbage := live / 2
 	if mapped > limit/6*5 {

@@ -17,8 +17,8 @@ import (
 // unlimited stands for a limit that does not exist, or is not known.
 const unlimited = math.MaxInt64
 
-// addressSpace is 2 GiB in a 32-bit process, which every 32-bit system provides. In a 64-bit
-// process it equals unlimited.
+// addressSpace is the address space that the process can count on: 2 GiB in a 32-bit process, and
+// unlimited in a 64-bit process.
 const addressSpace = math.MaxInt
 
 // goLimit is GOMEMLIMIT, or unlimited. It is read before a Guard can replace it.
@@ -36,7 +36,7 @@ func Limit() int64 {
 
 // limits holds the memory limits of the process, in bytes.
 type limits struct {
-	total  int64 // see Limit
+	total  int64 // the lowest of all limits; see Limit
 	usable int64 // the part of total that Go's runtime can have
 }
 
@@ -66,9 +66,9 @@ func limitsIn(root fs.FS, goBytes int64) limits {
 	if kB := number(root, "proc/meminfo", "MemTotal:"); kB != unlimited {
 		l.lower(kB<<10, kB<<10)
 	}
-	// Resource limits count address space, even if it is never touched, such as thread stacks and the
-	// runtime's reservations. That space is not usable for the heap. Neither is a tenth of the rest,
-	// which is lost to gaps in the heap.
+	// Resource limits (ulimit -d and -v) also count address space that is never touched, such as
+	// thread stacks and the runtime's reservations. Subtract that space, which the heap cannot use.
+	// Then subtract a tenth of the rest, for the heap's fragmentation.
 	for _, r := range []struct {
 		limit, used string
 		minShare    int64

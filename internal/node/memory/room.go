@@ -7,8 +7,8 @@ import (
 
 // MakeRoom runs a garbage collection, and waits for it, if the heap is near the collector's limit
 // and has much garbage. Call it before allocating large blocks, with their total size in bytes.
-// Such allocations can outrun a concurrent collection, and the runtime never unmaps the memory that
-// it then takes.
+// Otherwise the allocations can outrun a concurrent collection, and force the runtime to map more
+// memory, which it never unmaps.
 func MakeRoom(bytes int64) {
 	s := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
 	metrics.Read(s)

@@ -2,5 +2,5 @@
 
 package memory
 
-// systemMemory returns unlimited: Linux shows its RAM in a file, which limitsIn reads.
+// systemMemory returns unlimited. On Linux, limitsIn reads the size of RAM from /proc instead.
 func systemMemory() int64 { return unlimited }

@@ -7,16 +7,19 @@ import (
 	"syscall"
 )
 
-// Conn is a TCP connection whose reads and writes do not notify Go's scheduler, which is safe
-// because its socket never blocks. An ordinary system call wakes the runtime's monitor thread if
-// the process was idle, and that costs more than the call. Conn waits in Go's poller, and honours
-// deadlines, like any connection. One goroutine may read at a time, and one may write.
+// Conn is a TCP connection that reads and writes with raw system calls, which do not notify Go's
+// scheduler. That is safe because the socket never blocks. An ordinary system call wakes the
+// runtime's monitor thread if the process was idle, which costs more than the call itself.
+//
+// Like any connection, Conn waits in Go's poller, and honours deadlines. One goroutine may read at
+// a time, and one may write.
 type Conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out transfer
 
-	// The methods of in and out, bound once so that a call allocates nothing.
+	// These callbacks for raw call the methods of in and out. They are created once, so that a read or
+	// write allocates nothing.
 	read, write func(fd uintptr) bool
 	tryWrite    func(fd uintptr)
 }

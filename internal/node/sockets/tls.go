@@ -41,9 +41,9 @@ const TLSHeadBytes = 3
 
 // IsTLS reports whether the first bytes of a connection start a TLS handshake.
 func IsTLS(head []byte) bool {
-	// A TLS record starts with its type (22, handshake) and a version of 3.1 or later. A peer's frame
-	// starts with its length in little-endian order. A hello is shorter than 64 KiB, so the third byte
-	// of its frame is 0.
+	// A TLS record starts with its type (22, handshake) and a version of 3.1 or later, so its third
+	// byte is not 0. A plain peer's first frame cannot look like that. It starts with the length of a
+	// hello in little-endian order, which is below 64 KiB, so its third byte is 0.
 	return head[0] == 22 && head[1] == 3 && head[2] != 0
 }
 

@@ -15,7 +15,8 @@ func send(fd uintptr, b []byte) (int, syscall.Errno) {
 	return rawTransfer(syscall.SYS_SENDTO, fd, b, syscall.MSG_NOSIGNAL)
 }
 
-// maxTransfer bounds one call, because the goroutine cannot be preempted during it.
+// maxTransfer limits the bytes of one raw system call, because the goroutine cannot be preempted
+// during the call.
 const maxTransfer = 1 << 20
 
 func rawTransfer(call, fd uintptr, b []byte, flags uintptr) (int, syscall.Errno) {

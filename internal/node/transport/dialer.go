@@ -80,6 +80,6 @@ func (t *Transport) Reachable(address string, timeoutMs uint64) bool {
 func (t *Transport) awaitLookUp(address string) {
 	host, _, err := net.SplitHostPort(address)
 	if t.resolver != nil && err == nil {
-		_, _ = t.resolver.resolve(t.ctx, host) // the dial reports a failure
+		_, _ = t.resolver.resolve(t.ctx, host) // if this fails, the dial that follows reports it
 	}
 }

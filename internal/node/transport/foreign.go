@@ -11,10 +11,10 @@ import (
 // A program that embeds a node may supply its own connections, called foreign connections here. The
 // transport relies on properties of TCP sockets that a foreign connection need not have:
 //
-//   - A small write completes while the peer is writing too. Over net.Pipe, a failing TLS handshake
-//     would block both sides.
-//   - A write can be resumed after its deadline. A tls.Conn is broken by then, and the stream of an
-//     RPC framework may have no deadlines at all.
+//   - A small write completes even while the peer is writing too. net.Pipe lacks this property, so
+//     a failing TLS handshake over it would block both sides.
+//   - A write can be resumed after its deadline has expired. A tls.Conn is unusable after that, and
+//     the stream of an RPC framework may have no deadlines at all.
 //   - Close does not block, because the transport calls it under locks.
 //   - The first bytes can be inspected before they are read.
 //
@@ -111,7 +111,9 @@ func adapt(conn net.Conn) net.Conn {
 	return b
 }
 
-// bridge is one end of a pipe. Goroutines copy between the other end and a foreign connection.
+// bridge is the net.Conn that the transport uses in place of a program's own (foreign) connection.
+// It is one end of a net.Pipe. Two goroutines copy between the other end and the foreign
+// connection.
 type bridge struct {
 	net.Conn
 	foreign      net.Conn
@@ -119,9 +121,9 @@ type bridge struct {
 	unread       []byte // the bytes that peek has taken from the pipe
 }
 
-// copyOut writes to the foreign connection until the bridge is closed. After a failed write it
-// discards the remaining output, so that the transport can still read the input that has arrived,
-// and then the end of the input.
+// copyOut copies the transport's output to the foreign connection, until the bridge is closed.
+// After a failed write it keeps the pipe open, and discards further output. The transport can then
+// still read the input that has already arrived, followed by EOF.
 func (b *bridge) copyOut(far net.Conn) {
 	copyPlainly(b.foreign, far)
 	b.closeForeign()

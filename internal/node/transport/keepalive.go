@@ -49,7 +49,8 @@ func (s *sender) sendKeepalive() {
 	}
 	s.frames = wire.AppendTallyFrame(s.frames[:0], s.tally)
 	s.direct = true
-	written, _ := s.write(s.frames) // only TLS can fail, and the next message gets the same error
+	// The error is ignored. Only TLS can fail here, and it fails again at the next message.
+	written, _ := s.write(s.frames)
 	s.direct = false
 	s.peer.counters.sentBytes += uint64(written)
 	if len(s.unsent) > 0 {

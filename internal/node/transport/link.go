@@ -9,8 +9,9 @@ import (
 )
 
 // link holds the established connections to a peer in one direction, or the connection of one
-// snapshot transfer. Its entry connection carries the bulk messages (wire.IsBulk), and its control
-// connection the others. The connections are closed together, so a peer is either connected or not.
+// snapshot transfer. A link has up to two connections: the entry connection carries log entries and
+// other bulk messages (wire.IsBulk), and the control connection carries the rest. They are closed
+// together, so a peer is never half connected.
 type link struct {
 	conn      net.Conn
 	entryConn net.Conn   // nil: conn carries the bulk messages too
@@ -20,10 +21,10 @@ type link struct {
 	broken chan struct{} // closed when the link has ended
 	once   sync.Once
 
-	// An accepted link has a reader, and a dialed link a sender, for each connection that carries
-	// messages. The entry connection comes first.
-	readers []*reader // of an accepted link
-	senders []*sender // of a dialed link
+	// An accepted link has a reader for each connection that carries messages, and a dialed link has a
+	// sender for each. The reader or sender of the entry connection comes first.
+	readers []*reader // empty if this node has dialed the link
+	senders []*sender // empty if this node has accepted the link
 }
 
 func newLink(conn net.Conn, h wire.Hello) *link {

@@ -14,7 +14,7 @@ import (
 )
 
 // A mismatch is a difference between the TLS settings of two nodes that prevents them from
-// connecting. Each description continues a sentence that begins with "the peer".
+// connecting. The text of a mismatch has no subject, because it is printed after "the peer".
 var (
 	errPeerIsPlain = errors.New("does not use TLS, which this node requires: start it with --certs, " +
 		"or start this node with --allow-plain")
@@ -48,18 +48,19 @@ func describeMismatch(err error) string {
 	return ""
 }
 
-// CertificateMismatch returns the mismatch that an error of WhoIs shows, if one side has refused
-// the other's certificate, and otherwise "".
+// CertificateMismatch describes the TLS mismatch that an error of WhoIs shows, such as a refused
+// certificate. It returns "" for any other error, and if the peer has only hung up.
 func CertificateMismatch(err error) string {
-	if errors.Is(err, errPeerIsPlain) { // a node that is stopping hangs up in the same way
+	if errors.Is(err, errPeerIsPlain) { // the peer hung up, which a node that is stopping does too
 		return ""
 	}
 	return describeMismatch(err)
 }
 
 const (
-	// hangUpPeriod is how long a peer must keep hanging up before it is diagnosed, and the interval
-	// between further diagnoses. A node that is stopping hangs up too, but not for long.
+	// hangUpPeriod is how long a peer must keep hanging up on dials before this node suspects a TLS
+	// mismatch. It is also the interval between further checks. A node that is stopping hangs up too,
+	// but not for long.
 	hangUpPeriod = time.Second
 
 	// mismatchLifetime is how long a mismatch is reported after the last failed dial.

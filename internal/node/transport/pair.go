@@ -68,8 +68,8 @@ func (p *pairs) handOver(ctx context.Context, entries accepted) error {
 	return errUnpaired
 }
 
-// await waits for the entry connection that belongs to the control connection whose hello is h, and
-// returns it.
+// await waits for the entry connection of a link, and returns it. h is the hello of the link's
+// control connection.
 func (p *pairs) await(ctx context.Context, h wire.Hello) (accepted, error) {
 	meeting, done := p.channel(h)
 	defer done()

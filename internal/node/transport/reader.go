@@ -11,9 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// reader reads the messages of an established connection. One goroutine reads at a time. After each
-// batch, that goroutine calls Config.Borrow, which is called a loan. If the call takes too long,
-// Transport.Reclaim replaces the goroutine.
+// reader reads the messages of an established connection, on one goroutine at a time. After each
+// batch, it lends that goroutine to the node by calling Config.Borrow; one such call is a loan. If
+// a loan takes too long, Transport.Reclaim continues the reading on a new goroutine.
 type reader struct {
 	peer    *peer
 	link    *link
@@ -21,9 +21,9 @@ type reader struct {
 	scratch []byte
 
 	watch     *entryWatch // nil if the link has a single connection
-	isControl bool        // it reads the control connection of a link with two
+	isControl bool        // the link has two connections, and this is the control connection
 
-	loans uint64        // how often a goroutine was lent
+	loans uint64        // counts the calls of Config.Borrow (loans)
 	loan  atomic.Uint64 // the number of the loan in progress; 0 while a goroutine reads
 	seen  uint64        // the loan that Reclaim saw last; guarded by peer.mu
 }
@@ -84,8 +84,8 @@ func (r *reader) checkProgress(batch []wire.Message) ([]wire.Message, error) {
 	p := r.peer
 	switch {
 	case r.isControl:
-		// The sender gives up after its WriteTimeout, but cannot name the cause. So time out earlier
-		// here, where the cause is known.
+		// Time out before the sending node's WriteTimeout closes the link, because only this side can log
+		// the cause of the stall.
 		err := r.watch.awaitProgress(r.link, p.t.config.WriteTimeout*4/5)
 		if errors.Is(err, errStalled) {
 			p.t.warn("stalled", p.id, "small messages from a peer arrive, but its entries do not; check "+
@@ -120,8 +120,8 @@ func (t *Transport) Reclaim() {
 	}
 }
 
-// reclaim starts a new goroutine for r if its goroutine is still in the same loan as at the
-// previous call. The caller holds peer.mu.
+// reclaim starts a new goroutine for r, if r's goroutine is still in the same call of Config.Borrow
+// as at the previous call of reclaim. The caller holds peer.mu.
 func (r *reader) reclaim() {
 	loan := r.loan.Load()
 	if loan != 0 && loan == r.seen && r.loan.CompareAndSwap(loan, 0) {
@@ -141,7 +141,7 @@ func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
 		}
 		size += wire.HeaderBytes + len(body)
 		if sent, isTally := wire.DecodeTally(body); isTally {
-			if r.isControl { // on other connections a tally is only a keepalive
+			if r.isControl { // on other connections, a tally frame only serves as a keepalive
 				r.watch.onTally(sent)
 			}
 			continue

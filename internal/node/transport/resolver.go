@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// If the first of two name servers is down, a look-up takes 5 s, and longer with a search list. So
-// a look-up has its own timeout, and continues when the dial that began it gives up. While it runs,
-// dials use the addresses from the name's previous look-up.
+// If the first of two name servers is down, a look-up takes 5 s, and longer with a DNS search list.
+// That can exceed a dial's timeout. So a look-up has its own timeout, and continues even if the
+// dial that began it gives up. If it takes longer than quickLookUp, dials use the addresses from
+// the name's previous look-up.
 
-// SlowLookUp is the longest name look-up that must not prevent a connection to a peer.
+// SlowLookUp is how long a name look-up may take without making the connection to a peer fail.
 const SlowLookUp = 10 * time.Second
 
 const (
@@ -28,7 +29,8 @@ const (
 	// fallbackDelay is the time after which the next IP address of a name is dialed too (RFC 8305).
 	fallbackDelay = 250 * time.Millisecond
 
-	// maxNames bounds resolver.lookUps, because operators and peers can name any number of hosts.
+	// maxNames limits the number of host names in resolver.lookUps, because operators and peers can
+	// supply any number of names.
 	maxNames = 1024
 )
 

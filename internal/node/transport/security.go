@@ -98,10 +98,12 @@ func socketOf(conn net.Conn) net.Conn {
 
 type writeFunc func([]byte) (int, error)
 
-// writerOf returns the function that writes to conn. toSocket must write to socketOf(conn); with
-// TLS, it receives the encrypted bytes. The transport's writers let a deadline expire and retry, to
-// see whether a slow link makes progress. That must happen below TLS, because a timeout breaks a
-// TLS connection. Call writerOf before conn is shared.
+// writerOf returns the function that writes to conn. That function passes the bytes to toSocket,
+// after encrypting them if conn uses TLS. toSocket must write to socketOf(conn). Call writerOf
+// before conn is shared.
+//
+// This lets toSocket retry a write after its deadline has expired, to see whether a slow link makes
+// progress. Such retries must happen below TLS, because a timeout breaks a TLS connection.
 func writerOf(conn net.Conn, toSocket writeFunc) writeFunc {
 	c, ok := conn.(*secureConn)
 	if !ok {

@@ -16,7 +16,8 @@ import (
 // writes the messages itself.
 const maxDirectBytes = 128 << 10
 
-// maxCopiedBytes is the largest entry or batch that is copied into its frame.
+// maxCopiedBytes is the size of the largest entry or batch that is copied into the frame buffer. A
+// larger one is written from its own memory.
 const maxCopiedBytes = 1 << 20
 
 // sender writes messages to an established connection. If nothing is queued, the caller of Send
@@ -27,11 +28,11 @@ type sender struct {
 	conn    net.Conn
 	socket  *sockets.Conn // nil if the connection cannot be written without blocking
 	write   writeFunc     // encrypts, if the connection has TLS, and calls toSocket
-	lanes   []*lane       // the lanes of the peer's queue from which it takes messages
+	lanes   []*lane       // the parts of the peer's queue (control, bulk) that it sends
 	entries *sender       // on a control connection: the sender of the link's entry connection
 	wake    chan struct{} // something is queued
 
-	throttled atomic.Bool   // the receiver's window was closed a moment ago: see watch
+	throttled atomic.Bool   // the receiver's TCP window was recently closed; see watch
 	begun     atomic.Uint64 // counts the messages whose write has begun
 
 	// writing is the number of bytes that the sender's goroutine has taken from the queue, and not yet
@@ -82,7 +83,7 @@ func (s *sender) sendDirect(messages []wire.Message) bool {
 	err := s.writeFrames(messages)
 	s.direct = false
 	if err != nil {
-		return false // TLS has failed for good: the sender's goroutine gets the same error
+		return false // TLS has failed permanently; the sender's goroutine will get the same error
 	}
 	s.count(len(messages))
 	if len(s.unsent) > 0 {
@@ -149,7 +150,7 @@ func (s *sender) run() {
 	var messages []wire.Message
 	for {
 		p.mu.Lock()
-		if p.out != l { // the queue belongs to the next link
+		if p.out != l { // l is no longer the peer's link, so it must not take from the queue
 			p.mu.Unlock()
 			return
 		}
@@ -191,7 +192,9 @@ func (s *sender) writeBurst(messages []wire.Message) error {
 	defer p.mu.Unlock()
 	s.writing = 0
 	s.count(len(messages))
-	if len(messages) > 0 && p.silent() { // a keepalive gets no answer
+	// Without messages, only leftover bytes were written, perhaps of a keepalive. A keepalive gets no
+	// answer, so it must not start the wait for one.
+	if len(messages) > 0 && p.silent() {
 		return errSilent
 	}
 	return nil
@@ -222,13 +225,14 @@ func (s *sender) stallLimit() time.Duration {
 	return s.peer.t.config.WriteTimeout
 }
 
-// watch reads from a connection on which nothing should arrive. So it notices a broken connection
-// before the next write does.
+// watch keeps a read pending on the connection, although the peer sends nothing on it. The read
+// fails when the connection breaks, so watch notices that before the next write does.
 //
-// It also notices when the receiver's TCP window is closed, and then raises the stall limit. A slow
-// proxy opens its window in large steps, many seconds apart, and the kernel would otherwise close
-// the connection as if the peer were unreachable. The kernel does that only after a WriteTimeout,
-// so an idle connection can be checked less often, which saves wake-ups.
+// watch also checks periodically whether the receiver's TCP window is closed, and then raises
+// stallLimit. A slow proxy opens its window in large steps, many seconds apart, and the kernel
+// would otherwise close the connection as if the peer were unreachable. An idle connection is
+// checked less often, to save wake-ups. That is still in time, because the kernel waits for a
+// WriteTimeout first.
 func (s *sender) watch() {
 	p := s.peer
 	// Read below TLS, because a TLS read could write an alert, and only the sender may write.
@@ -256,7 +260,7 @@ func (s *sender) watch() {
 		}
 		closed := sockets.WindowClosed(tcp)
 		if throttled := closed || wasClosed; s.throttled.Swap(throttled) != throttled {
-			// The error is ignored, because tune has already logged it.
+			// The error is ignored: Transport.tune makes the same call earlier, and logs a failure.
 			sockets.LimitUnacked(tcp, s.stallLimit())
 		}
 		wasClosed = closed

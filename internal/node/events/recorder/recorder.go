@@ -100,8 +100,8 @@ func (r *Recorder) follow(ctx context.Context, address string) {
 	defer cancel()
 	silent := time.AfterFunc(silenceTimeout, cancel)
 	defer silent.Stop()
-	// Ask for all stored events. For a node that Last-Event-ID lists, the stream ignores past_ms and
-	// resumes at that position.
+	// Request all past events that the nodes still hold. After a reconnect, Last-Event-ID has a
+	// position for each node that was already seen, and the stream resumes there instead.
 	url := fmt.Sprintf("http://%s/v1/events?past_ms=%d", address, events.MostPast.Milliseconds())
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -123,9 +123,10 @@ func (r *Recorder) follow(ctx context.Context, address string) {
 	}
 }
 
-// insert adds events to the pending list, sorted by time. It then writes the oldest events, as far
-// as they have been held back for maxDelay. That counts from their arrival, because the past events
-// of one node may arrive after the newest events of another.
+// insert adds events to the pending list, sorted by time. It then writes the oldest events, up to
+// the first that arrived less than maxDelay ago. The delay counts from an event's arrival and not
+// from its timestamp, because the past events of one node may arrive after the newest events of
+// another.
 func (r *Recorder) insert(lines [][]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
