@@ -11,16 +11,17 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis"
 )
 
-// Group is a consumer group, without its consumers' idle times and its count of read entries.
+// Group is a consumer group of a stream. The model omits the idle times of the group's consumers,
+// and the group's count of read entries.
 //
-// A read gets the entries right after LastID, so none is skipped. A pending entry changes its
-// consumer only by a claim, or by a read after XGROUP SETID has moved LastID back.
+// A read of new entries begins right after LastID, so no entry is skipped. A pending entry moves to
+// another consumer only by a claim, or by a read after XGROUP SETID has moved LastID back.
 type Group struct {
 	LastID  string
-	Pending map[string]Delivery // by ID
+	Pending map[string]Delivery // the unacknowledged entries, by entry ID
 }
 
-// Delivery is the last delivery of a pending entry.
+// Delivery describes the latest delivery of a stream entry that is not acknowledged yet.
 type Delivery struct {
 	Consumer       string
 	LogTime, Count uint64

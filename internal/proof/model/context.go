@@ -12,7 +12,8 @@ type Context struct {
 // NewContext returns the context of a command that has not begun.
 func NewContext(inputs *statemachine.Context) *Context { return &Context{Context: *inputs} }
 
-// newID consumes one more op, and returns its number as a unique ID.
+// newID returns a unique ID. It takes the next op (request number), so the command uses up one more
+// op than it otherwise would.
 func (c *Context) newID() uint64 {
 	c.extraOps++
 	return c.Op + c.extraOps

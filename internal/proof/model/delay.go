@@ -10,13 +10,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Delayed is an item that enters its stack once its Clock is past the time At.
+// Delayed is an item that waits outside its stack until the time At has passed. Clock selects
+// whether At is a log time or a wall-clock time.
 type Delayed struct {
 	Item
 	keyspace.Schedule
 	Clock keyspace.Clock
-	// Returns is true if the item was reserved, and so returns from a lease when it is due. Otherwise
-	// it is pushed at its End.
+	// Returns is true if the delay follows a lease. When it is due, such an item goes back to the end
+	// of the stack from which it was reserved. Any other item is pushed at its End.
 	Returns bool
 }
 
@@ -116,8 +117,9 @@ func (s *Stack) Deliver(ctx *Context, name string, id uint64) *Stack {
 	return now
 }
 
-// deliver moves all items that are due into their stacks, under one op. It ignores the limit
-// keyspace.MaxDelivered, because no test that uses the model has more items due in one entry.
+// deliver moves all delayed items that are due into their stacks, and uses one op for all of them.
+// The store moves at most keyspace.MaxDelivered items in one log entry. The model ignores that
+// limit, because no test that uses the model exceeds it.
 func (s *Store) deliver(ctx *Context) {
 	if s.calendar = calendarOf(ctx); s.Due() == 0 || s.Due() > ctx.LogTime {
 		return

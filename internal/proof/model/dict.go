@@ -73,8 +73,8 @@ func (d *Dict) deleteRange(rank, count int) {
 	d.Tree = d.Tree && len(d.Members) > 0
 }
 
-// sizes returns the bytes that the store needs for the members: in the object's own row, and in its
-// tree. A packed Dict has no tree.
+// sizes returns the bytes that the store needs for the members. A small Dict packs them into its
+// own table row (inRow), and its inTree is 0. A large Dict keeps them in a separate tree (inTree).
 func (d *Dict) sizes() (inRow, inTree int) {
 	for _, m := range d.Members {
 		inRow += len(codec.AppendString(codec.AppendString(nil, m.Name), m.Value))
@@ -88,8 +88,8 @@ func (d *Dict) sizes() (inRow, inTree int) {
 	return inRow, 0
 }
 
-// Bytes returns the bytes that the Dict counts towards the quota, without its name and the row of
-// its deadline.
+// Bytes returns the bytes that the Dict counts towards the quota. It excludes the Dict's name, and
+// the separate row in which the store records its expiry time.
 func (d *Dict) Bytes() int {
 	inRow, inTree := d.sizes()
 	head := codec.AppendString(nil, d.Head)

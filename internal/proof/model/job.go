@@ -20,23 +20,24 @@ func (i Item) jobID(ctx *Context, leaseOrDelay uint64) uint64 {
 	return cmp.Or(i.Job.ID, leaseOrDelay)
 }
 
-// arriving returns the item with its job ID and waiting time set, as it begins to wait.
-// leaseOrDelay is the ID of the lease or delay that has just ended, or 0 if there was none.
+// arriving prepares an item that begins to wait in a stack: it returns a copy that has its job ID,
+// and whose waiting time starts now. leaseOrDelay is the ID of the lease or delay that has just
+// ended, or 0 if there was none.
 func (i Item) arriving(ctx *Context, leaseOrDelay uint64) Item {
 	i.Job.ID, i.Since = i.jobID(ctx, leaseOrDelay), ctx.LogTime
 	i.Detailed = i.Job.ID > 0
 	return i
 }
 
-// add puts an item onto an end of s, whose name is given. In a stack of dead letters, an item with
-// a job ID goes into a return slot.
+// add puts an item onto an end of s. name is the name of s. In a stack of dead letters, an item
+// with a job ID goes into a return slot, which is a gap between the positions of ordinary items.
 func (s *Stack) add(name string, item Item, end keyspace.End) {
 	s.place(item, end, item.Job.ID > 0 && strings.HasSuffix(name, ".dead"))
 }
 
-// Unpop undoes a Redis pop whose reply was not delivered. It returns a copy of s, whose name is
-// given, with the items back on top. They keep their jobs and delivery counts, and the last item
-// becomes the top. s may be nil.
+// Unpop undoes a Redis pop whose reply was not delivered. It returns a copy of s with the items
+// back on top. The items keep their jobs and delivery counts, and the last item becomes the top.
+// name is the name of s, and s may be nil.
 func (s *Stack) Unpop(ctx *Context, name string, items []Item) *Stack {
 	now := s.clone()
 	now.Transient = now.Transient || s == nil
@@ -53,7 +54,7 @@ func (s *Stack) Unpop(ctx *Context, name string, items []Item) *Stack {
 }
 
 // place puts an item at an end of the stack, beyond all other items. If inSlot is true, the item
-// goes into a return slot.
+// gets no position of its own, and goes into a return slot (a gap between positions).
 func (s *Stack) place(item Item, end keyspace.End, inSlot bool) {
 	item.InSlot = inSlot
 	if inSlot {
@@ -100,9 +101,12 @@ func (s *Store) takeDead(ctx *Context, name string, job uint64) (Item, bool) {
 	return Item{}, false
 }
 
-// delayOf returns the ID of a job's delay, or 0. The reserves of one transaction share an ID, so
-// after a move two delayed items may have the same job ID. Then the lowest delay ID wins. A job's
-// first delay, in which Job.ID is still 0, is chosen only if no other delay matches.
+// delayOf returns the ID of the delay that a job is waiting in, or 0 if the job is not delayed.
+//
+// Two delayed items may have the same job ID: the reserves of one transaction share an ID, and a
+// move can then bring their items into one stack. In that case the lowest delay ID wins. A delayed
+// push has no Job.ID yet, and its delay ID serves as its job ID. It is chosen only if no other
+// delay matches.
 func (s *Stack) delayOf(job uint64) uint64 {
 	var first, later uint64
 	for _, d := range s.Delayed {
@@ -187,7 +191,7 @@ func (s *Store) listDead(ctx *Context, q native.ListDead) execution.Reply {
 	return execution.Reply{Page: p}
 }
 
-// cursors returns the cursor of each item in a list of dead letters.
+// cursors returns a pagination cursor for each item of s, which is a stack of dead letters.
 func (s *Stack) cursors() (all []keyspace.Cursor) {
 	position := s.Bottom
 	for _, item := range s.Items {

@@ -24,11 +24,11 @@ type GroupDelivery struct {
 	Before *Stack // the stack before the reserve; its LastDelivery is the previous record
 }
 
-// GroupCancel records a cancel that has left some of a job group's parked jobs. As with
-// GroupDelivery, no reply depends on it. It is not recorded before cluster version 15, because a
-// cancel of those versions leaves gaps in the group's order.
+// GroupCancel records a cancel that has deleted a job group's jobs, but has left some of them
+// parked. No reply depends on these records. Before cluster version 15, a cancel begins with the
+// first parked job, which leaves gaps in the group's order. Such a cancel is not recorded.
 type GroupCancel struct {
-	Before, After []Item // the group's parked jobs
+	Before, After []Item // the group's parked jobs before and after the cancel
 	Previous      *GroupCancel
 }
 
@@ -114,8 +114,8 @@ func (s *Stack) rejoin(name string, item Item) {
 	s.passTurn(name, item)
 }
 
-// passTurn moves the first parked job of each item's job group into the stack, if mayEnter allows
-// it.
+// passTurn lets the job group of each given item advance: it moves the group's first parked job
+// into the stack, if mayEnter allows that.
 func (s *Stack) passTurn(name string, items ...Item) {
 	for _, item := range items {
 		at := slices.IndexFunc(s.Parked, func(other Item) bool {
@@ -168,8 +168,8 @@ func (s *Stack) cancelGroup(c native.Cancel, ctx *Context) (*Stack, execution.Re
 	}
 	now, g := s.clone(), s.JobsOf(c.Group)
 	var removed uint64
-	// take returns how many of the given number of jobs the request may still delete, and adds them to
-	// removed.
+	// take returns jobs, reduced if necessary so that the request deletes at most 1,000 in total. It
+	// adds the result to removed.
 	take := func(jobs int) int {
 		const maxJobs = 1000
 		jobs = min(jobs, maxJobs-int(removed))

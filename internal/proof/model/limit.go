@@ -13,17 +13,18 @@ import (
 // stores the time at which the bucket is full again, and each delivery postpones that time by the
 // interval between two tokens. So the bucket's content is a function of the log time.
 //
-// With a rate of R in P ms, the bucket holds R/10+1 tokens, and R-R/10 come back in each period.
-// The model divides a millisecond into R-R/10 ticks, so a token comes back every P ticks, and no
-// time is rounded. The ticks fit into 64 bits for 500 years of log time.
+// For a limit of R deliveries in P ms, the bucket holds R/10+1 tokens, and gains R-R/10 tokens
+// every P ms. To avoid rounding, the model counts time in ticks, with R-R/10 ticks in a
+// millisecond. So the bucket gains one token every P ticks. 64 bits of ticks last for 500 years of
+// log time.
 
 // LimitEvent records a delivery from a limited stack, or a change of its limit. No reply depends on
 // these events. The simulator uses them to check that the model keeps the limits.
 type LimitEvent struct {
 	Index, LogTime uint64
 	IsDelivery     bool
-	Limit          keyspace.Limit // after the event
-	OpenLeases     uint64         // after the event
+	Limit          keyspace.Limit // the stack's limit after the event
+	OpenLeases     uint64         // the number of leases after the event
 	Previous       *LimitEvent
 }
 
@@ -70,8 +71,9 @@ func (s *Stack) tokensAt(logTime uint64) *big.Rat {
 	return lacking.Sub(big.NewRat(int64(s.Limit.Rate/10+1), 1), lacking)
 }
 
-// fill sets the content of the bucket. It drops the tokens that do not fit, and rounds the time
-// until the bucket is full up to a whole tick. It changes s, which must be a clone.
+// fill sets the number of tokens in the rate limit's bucket at logTime, up to the bucket's
+// capacity. It stores that number as the time at which the bucket is full, rounded up to a whole
+// tick. It changes s, which must be a clone.
 func (s *Stack) fill(tokens *big.Rat, logTime uint64) {
 	ticks := new(big.Int).Mul(tokens.Num(), big.NewInt(int64(s.Limit.PerMs)))
 	heldTicks := ticks.Div(ticks, tokens.Denom()).Uint64()
@@ -79,7 +81,8 @@ func (s *Stack) fill(tokens *big.Rat, logTime uint64) {
 	s.FullAtTick = logTime*s.ticksPerMs() + fullTicks - min(fullTicks, heldTicks)
 }
 
-// countDelivery takes a token for the newest lease. It changes s, which must be a clone.
+// countDelivery charges the lease that was just granted to the stack's limit, if there is one: it
+// takes a token from the bucket, and records a LimitEvent. It changes s, which must be a clone.
 func (s *Stack) countDelivery(ctx *Context) {
 	if s.isLimited() {
 		s.FullAtTick = max(s.FullAtTick, ctx.LogTime*s.ticksPerMs()) + s.Limit.PerMs
@@ -87,8 +90,8 @@ func (s *Stack) countDelivery(ctx *Context) {
 	}
 }
 
-// ThrottledUntil returns the first log time with a token, if the stack has items and no token at
-// logTime. Otherwise it returns 0. s may be nil.
+// ThrottledUntil returns the log time at which the rate limit allows the next delivery. It returns
+// 0 if the rate limit allows a delivery at logTime already, or if the stack is empty. s may be nil.
 func (s *Stack) ThrottledUntil(logTime uint64) uint64 {
 	if s.Size() == 0 || s.Limit.Rate == 0 {
 		return 0
@@ -120,7 +123,9 @@ func (s *Stack) Reservable(logTime uint64) uint64 {
 // with logTimeAt.
 func (s *Store) observeLogTime(ctx *Context) { s.logTimes.Set(ctx.Index, struct{}{}, ctx.LogTime) }
 
-// logTimeAt returns the log time of the last write or expiry up to the entry at index. That time is
-// recent enough for rate limits: if a throttled stack had gained a token by a later entry, Due
-// would have caused an expiry in that entry.
+// logTimeAt returns the log time of the last write or expiry up to the entry at index.
+//
+// The real log time may be later, but that makes no difference to rate limits. Due includes the
+// time at which a throttled stack gains a token, so an expiry runs then, and records the new log
+// time.
 func (s *Store) logTimeAt(index uint64) uint64 { return s.logTimes.At(index, struct{}{}) }

@@ -11,8 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Raised is called when the cluster version has been raised. If the upgrade reaches
-// api.QueuesSince, it sets the waiting time of all items in stacks to begin at the upgrade.
+// Raised is called when the cluster version has been raised. The waiting time of items is tracked
+// from api.QueuesSince on. So if the upgrade reaches that version, Raised starts the waiting time
+// of all items in stacks now.
 func (s *Store) Raised(ctx *statemachine.Context, from uint64) {
 	if from >= api.QueuesSince || ctx.Version < api.QueuesSince {
 		return
@@ -34,7 +35,8 @@ func (s *Stack) setPaused(paused bool) (*Stack, execution.Reply) {
 	return now, execution.Reply{Size: s.Size(), Paused: paused}
 }
 
-// markNative records that an HTTP operation has pushed or taken items.
+// markNative records that an HTTP operation has pushed or taken items. If a Redis command has
+// created the stack, the list of queues then no longer shows it as RedisOnly.
 func (s *Stack) markNative(ctx *Context) {
 	s.Native = s.Transient && ctx.Version >= api.QueuesSince
 }
@@ -77,7 +79,8 @@ func (s *Store) queueRow(ctx *Context, database int, name string) execution.Row 
 		Reserved: uint64(len(k.Leases)), Delayed: uint64(len(k.Delayed)),
 		Limit: k.Limit, ThrottledUntil: k.ThrottledUntil(ctx.LogTime),
 	}
-	if ctx.Version >= api.QueuesSince { // a stale read can see the time before the upgrade
+	// A stale read may see a state from before the upgrade to api.QueuesSince.
+	if ctx.Version >= api.QueuesSince {
 		since := min(k.at(keyspace.Top).Since, k.at(keyspace.Bottom).Since)
 		if ctx.Version >= api.OldestSince {
 			if k.Size() == 0 && len(k.Parked) > 0 {

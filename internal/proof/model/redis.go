@@ -17,8 +17,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/scripting"
 )
 
-// redisRules executes the operations of dispatch.Operations. It has none of their limits on cost
-// and on the size of replies, and assumes that all names are valid.
+// redisRules executes the Redis operations (dispatch.Operations) on the model. Unlike the store, it
+// limits neither their cost nor the size of their replies, and it assumes that all names are valid.
 type redisRules struct {
 	*Store
 	ctx   *Context
@@ -87,7 +87,7 @@ func (r redisRules) do(argument any) execution.Reply {
 		return r.editBits(c.EditBits, false)
 	case redis.Describe:
 		return r.describe(c.Name)
-	case redis.Publish: // messages are not state
+	case redis.Publish: // a published message changes no stored data
 		if r.tooLarge(c.Payload) {
 			return refuse(execution.TooLarge)
 		}
@@ -153,7 +153,8 @@ func (r redisRules) exec(c dispatch.Exec) (reply execution.Reply) {
 		if result.Code == execution.TooCostly && c.Pipelined {
 			break
 		} else if result.Code == execution.TooCostly {
-			// This happens only in a read, because the model never runs a MULTI as a trial.
+			// Only a read gets here. TooCostly comes from a trial (see asTrial), and the model never runs a
+			// writing MULTI as a trial.
 			return result
 		} else if !c.Pipelined && !r.ctx.Trial && r.isRefusal(result) {
 			restore()
@@ -170,7 +171,8 @@ func (r redisRules) exec(c dispatch.Exec) (reply execution.Reply) {
 	return reply
 }
 
-// isRefusal reports whether a reply undoes its whole script or transaction.
+// isRefusal reports whether a command's reply is an error that rolls back the whole script or
+// transaction that contains the command.
 func (r redisRules) isRefusal(reply execution.Reply) bool {
 	return r.ctx.Version >= api.RefusalsSince && (reply.Code == execution.Refused ||
 		reply.Code == execution.TooLarge || reply.Code == execution.HasLeases)
@@ -259,7 +261,7 @@ func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool)
 	return r.ctx.LogTime + uint64(min(max(e.Ms, 0), 1<<62)), e.Ms <= 0
 }
 
-// setDeadline sets the deadline of an object that exists.
+// setDeadline sets the expiry time of an existing object. If past is true, it deletes the object.
 func (r redisRules) setDeadline(name string, at uint64, past bool) {
 	d, isDict := r.get(name).(*Dict)
 	switch k, isKey := r.get(name).(*Key); {
@@ -324,7 +326,8 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 	return execution.Reply{}
 }
 
-// scan executes a SCAN. It supports only the patterns that package path matches as Redis does.
+// scan executes a SCAN. It uses path.Match, so it supports only patterns that mean the same there
+// as in Redis.
 func (r redisRules) scan(q redis.Scan, of keyspace.Type) (reply execution.Reply) {
 	literal := q.Pattern[:bytes.IndexAny(append(bytes.Clone(q.Pattern), '*'), `*?[\`)]
 	if bytes.HasPrefix(literal, []byte(q.Prefix)) {

@@ -81,7 +81,8 @@ func formatMember(of keyspace.Type, m Member) Member {
 	return m
 }
 
-// routedArgument is like argument, for the operations of redis.Routed.
+// routedArgument draws a value of the same type as zero, for the operations that have an HTTP route
+// but no Redis command (redis.Routed).
 func (d *RedisDrawer) routedArgument(zero any) any {
 	name, limit := d.nameOf(oneOf(d, keyspace.DictTypes[:]...)), oneOf[uint64](d, 1, 2, redis.PageRows)
 	switch zero.(type) {

@@ -25,7 +25,8 @@ import (
 //	XAUTOCLAIM key group consumer min-idle start COUNT count
 //	XPENDING key group [- + count]
 
-// elements is a part of a handler's reply. The first byte of each element is its type.
+// elements is a Redis reply, or a part of one, in the format of package handlers: a flat list of
+// strings, each of which begins with a byte for its type.
 type elements = []string
 
 func integer[T int | uint64](n T) elements { return elements{fmt.Sprint(":", n)} }
@@ -77,8 +78,8 @@ func (r redisRules) doToGroup(argument any) execution.Reply {
 	case handlers.ReadWords:
 		return replyOf(r.newGroupCall(w.Words).run(w.Command))
 	case handlers.Poll:
-		// The tests poll only for new entries, and as a consumer that does not exist, so that no
-		// consumer's idle time needs a refresh.
+		// The model ignores the idle times of consumers. A poll never has to refresh one here, because
+		// the tests poll only for new entries, and under the name of a consumer that does not exist.
 		if c := r.newGroupCall(w.Words); !c.hasGroup || c.mustWait() {
 			return replyOf(c.run(w.Command))
 		}

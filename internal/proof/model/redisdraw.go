@@ -16,7 +16,8 @@ type RedisDrawer struct {
 	Below func(n int) int // returns a random number from 0 to n-1
 	Name  func() string
 	Value func() []byte
-	// Now and Op estimate the Unix time in ms and the op at which the operation will be executed.
+	// Now is an estimate of the Unix time in ms at which the operation will be executed. Op is an
+	// estimate of the op (request number) that it will get.
 	Now, Op uint64
 	Version uint64 // the cluster version; operations of later versions are not drawn
 }
@@ -34,7 +35,8 @@ func (d *RedisDrawer) Draw(read bool) []byte {
 	}
 }
 
-// operation draws an operation. Pushes are frequent, so that there are lists, and flushes are rare.
+// operation picks a random operation. It favours pushes, so that the store has lists to work on,
+// and rarely picks a flush.
 func (d *RedisDrawer) operation() *execution.Operation {
 	o := oneOf(d, dispatch.Operations.All...)
 	for o.MinVersion > max(d.Version, api.RedisSince) || !isModelled(o) {
@@ -43,7 +45,8 @@ func (d *RedisDrawer) operation() *execution.Operation {
 	if d.Below(5) == 0 || o.Role == operation.Admin && d.Below(4) > 0 {
 		return dispatch.Operations.Named("push")
 	}
-	if d.Version >= api.ScriptsSince && d.Below(8) == 0 { // scripts have many cases
+	// Favour scripts, because they have many cases to cover.
+	if d.Version >= api.ScriptsSince && d.Below(8) == 0 {
 		return dispatch.Operations.Named(oneOf(d, "eval", "eval", "eval", "readEval"))
 	}
 	return o
@@ -61,7 +64,8 @@ func (d *RedisDrawer) encode(o *execution.Operation) []byte {
 	return dispatch.EncodeIn(nil, d.database(), d.argument(o.Value(o.New())))
 }
 
-// argument draws a value of the same type as zero.
+// argument returns a random argument for an operation. zero is the zero value of the argument's
+// type.
 func (d *RedisDrawer) argument(zero any) any {
 	yes := func() bool { return d.Below(2) == 0 }
 	end := func() keyspace.End { return oneOf(d, keyspace.Top, keyspace.Bottom) }
@@ -114,7 +118,8 @@ func (d *RedisDrawer) argument(zero any) any {
 		return native.IncrKey{Key: d.Name(), By: index()}
 	case redis.IncrFloat:
 		return redis.IncrFloat{Key: d.Name(), By: []byte(oneOf(d, "1", "-0.5", "2.50", "x"))}
-	case native.Decide: // a decision takes its name for good
+	// A decision is never deleted, so mostly use the name "d", and leave the other names free.
+	case native.Decide:
 		return native.Decide{Name: oneOf(d, d.Name(), "d", "d", "d", "d", "d"), Value: d.Value()}
 	case native.GetDecision:
 		return native.GetDecision{Name: oneOf(d, d.Name(), "d")}
@@ -157,7 +162,8 @@ func (d *RedisDrawer) exec(readOnly bool) (c dispatch.Exec) {
 		c.Watched = append(c.Watched,
 			redis.Watch{Name: d.Name(), Op: since, Database: uint64(d.database())})
 	}
-	// A pipeline may end early at its limit on members, which the model does not count.
+	// The store may end a pipeline early, once it has worked on too many members of collections. The
+	// model does not count members, so steps on members are never sent as a pipeline.
 	onMembers := false
 	for steps := d.Below(5); len(c.Steps) < steps; {
 		o := d.operation()

@@ -67,7 +67,8 @@ func (d *RedisDrawer) hashArgument(zero any) any {
 	case redis.SampleMembers:
 		return redis.SampleMembers{
 			Name: d.nameOf(set), Count: uint64(d.Below(5)), Distinct: yes(),
-			// The store would mix a nonce into a lower seed.
+			// The store mixes a nonce into a seed of up to MaxExecSteps. The model does not, so use a higher
+			// seed.
 			Seed: redis.MaxExecSteps + 1 + uint64(d.Below(100)),
 		}
 	case redis.CombineSets:

@@ -29,8 +29,8 @@ func (r redisRules) list(name string) (*Stack, execution.Code) {
 	return now, execution.NoSuchStack
 }
 
-// putList stores a changed list. An empty list loses its deadline. It is deleted if it is transient
-// and has no reserved or delayed items.
+// putList stores a changed list. An empty list loses its expiry time. An empty list is also
+// deleted, if a Redis command has created it (Transient) and it has no reserved or delayed items.
 func (r redisRules) putList(name string, s *Stack) execution.Reply {
 	if s.Size() == 0 {
 		s.Expires = 0
@@ -41,7 +41,7 @@ func (r redisRules) putList(name string, s *Stack) execution.Reply {
 	return execution.Reply{Size: s.Size()}
 }
 
-// mustWait reports whether a blocking write finds no item.
+// mustWait reports whether a blocking command, such as a pop, must wait because it finds no item.
 func (r redisRules) mustWait(argument any) bool {
 	var names []string
 	switch c := argument.(type) {
@@ -147,7 +147,8 @@ func withoutGroup(job keyspace.Job) keyspace.Job {
 	return job
 }
 
-// reportTaken adds the key's deadline and the jobs to the reply of a pop that has taken something.
+// reportTaken adds reply.Taken to a pop that has removed something: the key's expiry time, and the
+// jobs of the removed items. The node needs these details if it must put the items back.
 func (r redisRules) reportTaken(
 	reply *execution.Reply, expires uint64, emptied bool, jobs []execution.TakenJob,
 ) {
@@ -291,9 +292,10 @@ func (s *Stack) findAll(q redis.Find) (reply execution.Reply) {
 	return reply
 }
 
-// edit replaces the items at the offsets [from, to) from the top with the result of change. change
-// receives those items, and as passed the items between them and the nearer end of the stack. The
-// passed items get new positions.
+// edit replaces the items at the offsets [from, to) from the top with the result of change. To
+// reach them, it takes off all items between them and the nearer end of the stack, and afterwards
+// puts those back at new positions. change receives those outer items as passed, and the items to
+// replace as items.
 func (s *Stack) edit(name string, from, to int, change func(passed, items []Item) []Item) {
 	end, outer := keyspace.Top, from
 	if below := len(s.Items) - to; below < outer {

@@ -146,8 +146,8 @@ func (d *Dict) within(in redis.Interval, reverse bool) (all []Member) {
 	}
 	begun := func(i int) bool { return side(i, in.Min) > 0 || side(i, in.Min) == 0 && !in.Min.Open }
 	ended := func(i int) bool { return side(i, in.Max) > 0 || side(i, in.Max) == 0 && in.Max.Open }
-	// Use a binary search, because its path decides the result if the members' names are not in
-	// ascending order.
+	// If the members have different scores, their names may not be in ascending order. The result then
+	// depends on the search algorithm, so this must be a binary search, as in the store.
 	if in.By == redis.ByMember {
 		from := sort.Search(size, begun)
 		return d.Members[from:max(from, sort.Search(size, ended))]

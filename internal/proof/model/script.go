@@ -40,9 +40,9 @@ while ARGV[at] do
 end
 `
 
-// scriptTexts holds the script for each ending. The scripts that exceed a limit do so quickly. For
-// steps, that is because a search is charged for the whole needle at each place where the needle's
-// first byte occurs.
+// scriptTexts holds one script for each way of ending. The scripts that exceed a limit take little
+// real time. The one that exceeds the limit on steps calls string.find with a long needle, which
+// costs steps for the whole needle at each place where the needle's first byte occurs.
 var scriptTexts = [...]string{
 	returnsReplies: runCommands + "return table.concat(replies, ' ')",
 	raisesError:    runCommands + "error({err = 'FAILED ' .. #replies})",
@@ -165,11 +165,12 @@ func (r redisRules) limitReply(end ending) execution.Reply {
 	return scriptReply(limitError, limits.MaxScriptSteps, "steps")
 }
 
-// refusedValue is the result with which commandInScript reports a refusal, which ends the script.
+// refusedValue is the result of commandInScript if the store refuses the command (see isRefusal).
+// The script then ends, and is rolled back.
 const refusedValue = "a value is too large"
 
-// commandInScript runs a command, and returns its reply in the form that runCommands gives it.
-// SELECT switches r to another database.
+// commandInScript runs one command of a script. It returns the reply as a string, converted as the
+// Lua code in runCommands converts it. SELECT switches r to another database.
 func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOnly bool) string {
 	command, name, values := string(words[0]), string(words[1]), words[len(words)-1:]
 	switch writes := command != "GET"; {
@@ -211,7 +212,8 @@ func (r *redisRules) commandInScript(words [][]byte, access redis.Access, readOn
 	return "false"
 }
 
-// asTrial returns a context in which scripts may take only a few steps.
+// asTrial returns a copy of ctx for a trial: a first attempt at a request, in which scripts may
+// take only a few steps.
 func asTrial(ctx *Context) *Context {
 	trial := *ctx
 	trial.Trial = true

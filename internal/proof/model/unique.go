@@ -12,13 +12,14 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// KeptName is a unique name that stays taken until a given time, even if its job ends earlier. The
-// model has no index of the unique names that are not kept: it finds them by scanning the jobs.
+// KeptName records a job's unique name (its deduplication key) that stays taken until a given time,
+// even if the job ends earlier. The model has no record of other unique names: it finds them by
+// scanning the jobs.
 type KeptName struct {
 	Job        uint64
 	Until      uint64 // log time
 	Done       bool
-	Deliveries uint64 // of a job that is done
+	Deliveries uint64 // the job's delivery count, set once Done is true
 }
 
 func acceptsUnique(ctx *Context, name string) bool {
@@ -26,7 +27,7 @@ func acceptsUnique(ctx *Context, name string) bool {
 }
 
 // jobsNamed returns the jobs with the given unique name and state, sorted by ID. Among reserved
-// jobs, those that keep the name (Job.Keeps) come first. s may be nil.
+// jobs, those that hold the name even while reserved (Job.Keeps) come first. s may be nil.
 func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
 	switch s := s.clone(); state {
 	case keyspace.JobWaiting:
@@ -58,8 +59,8 @@ func (s *Stack) jobsNamed(name string, state keyspace.JobState) (all []Item) {
 // lookup by name tries them.
 var liveStates = []keyspace.JobState{keyspace.JobReserved, keyspace.JobWaiting, keyspace.JobDelayed}
 
-// keptName returns the record of a name that is kept at the current log time, or else the zero
-// KeptName. s may be nil.
+// keptName returns the KeptName for a unique name, or the zero value if there is none or it has
+// expired. s may be nil.
 func (s *Stack) keptName(ctx *Context, name string) KeptName {
 	if s == nil || s.Kept[name].Until <= ctx.LogTime {
 		return KeptName{}
@@ -171,8 +172,9 @@ func (s *Stack) finish(ctx *Context, l Lease) {
 	}
 }
 
-// cancelUnique deletes the delayed jobs that have a unique name. With c.Free it also frees the name
-// if it is kept. Unlike the store, it does not limit the bytes that it deletes.
+// cancelUnique deletes the delayed jobs whose unique name is c.Unique. With c.Free it also deletes
+// that name's KeptName, so that the name can be used again. Unlike the store, it does not limit the
+// bytes that it deletes.
 func (s *Stack) cancelUnique(c native.Cancel, ctx *Context) (*Stack, execution.Reply) {
 	jobs := s.jobsNamed(c.Unique, keyspace.JobDelayed)
 	switch {
@@ -231,7 +233,7 @@ func (s *Store) getJob(ctx *Context, q native.GetJob) execution.Reply {
 	return refuse(execution.NoSuchJob)
 }
 
-// expireNames frees the kept names that have expired. It does not consume an op.
+// expireNames deletes each KeptName that has expired. It does not advance ctx.Op.
 func (s *Store) expireNames(ctx *Context) {
 	for name, stack := range named[*Stack](s, ctx.Index, native.ListStacks{}) {
 		now := *stack
