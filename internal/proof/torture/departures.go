@@ -52,8 +52,9 @@ var queueTypes = []*queueType{{
 	[]queueCommand{{"BZPOPMIN @ 0", 1}, {"BZPOPMAX absent @ 5", 1}},
 }}
 
-// otherWrite is a write that is not a pop. During an outage, it causes the pops in the same
-// pipeline to get the error UNKNOWN.
+// otherWrite is a write that is not a pop. It changes how a node reports an unknown outcome in an
+// outage: a pop in a pipeline with otherWrite gets the error UNKNOWN, where the node would
+// otherwise close the connection.
 var otherWrite = queueCommand{"HINCRBY departures pipelines 1", 0}
 
 // draw returns one pop, or a pipeline that begins with one.
@@ -70,7 +71,7 @@ func (q *queueType) draw(random *rand.Rand) []queueCommand {
 type departure struct {
 	history.Departure
 	*queueType
-	process int // the process that its node was running; see node.process
+	process int // the number of the node's process that gets the pops; see node.process
 }
 
 func (d *departure) command(text string) []string {
@@ -85,7 +86,7 @@ func (d *departure) itemsIn(reply respclient.Reply) (items []string) {
 	return items
 }
 
-// departures runs the clients that leave.
+// departures runs the clients that disconnect during their pops, and collects their records.
 type departures struct {
 	*run
 	mu  sync.Mutex
@@ -113,8 +114,9 @@ func (ds *departures) startClients(ctx context.Context) {
 	}
 }
 
-// depart adds the items, sends the pops and disconnects. It returns false if it cannot connect to a
-// node, or if the consumer's node restarts meanwhile.
+// depart runs one departure: a producer connection adds the items, and a consumer connection sends
+// the pops and disconnects. It returns false if it cannot connect to a node, or if the consumer's
+// node restarts while it connects.
 func (ds *departures) depart(ctx context.Context, d *departure, random *rand.Rand) bool {
 	nodes := ds.cluster.nodes
 	upTo := func(limit time.Duration) { rest(ctx, time.Duration(random.Int64N(int64(limit)))) }
@@ -151,7 +153,9 @@ func (ds *departures) depart(ctx context.Context, d *departure, random *rand.Ran
 	}
 	d.CallNs = ds.now()
 	err = consumer.Send(pipeline...)
-	if sleeps { // the client leaves at about the time when its pop is woken
+	// Add the items only now, so that the client disconnects at about the time when they wake its
+	// blocking pop.
+	if sleeps {
 		upTo(retryMax)
 		add()
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// jobStep draws an operation with delays or priorities. It keeps the pending delays and leases few,
-// because the check must try each order in which they can end.
+// jobStep draws an operation with delays or priorities. It lets only a few delays and leases be
+// pending at a time, because the linearizability check must try each order in which they can end.
 func (c *loadClient) jobStep(in set, value string) history.Step {
 	stack, count := in.stack(), 1+c.random.IntN(3)/2
 	if c.random.IntN(2) == 0 {
@@ -35,9 +35,9 @@ func (c *loadClient) jobStep(in set, value string) history.Step {
 	return s
 }
 
-// mayStartTimers reports whether the delays or leases of the client's last delayed push or batch
-// have had time to end. If so, it records that the next ones start now. This bounds the number of
-// pending delays and leases, whatever the rate of requests.
+// mayStartTimers reports whether the client may start new delays or leases, which is the case once
+// the previous ones have had time to end. If it returns true, it records the current time as their
+// start. This bounds the number of pending delays and leases, whatever the rate of requests.
 func (c *loadClient) mayStartTimers() bool {
 	if time.Since(c.timersStarted) < longestMs*time.Millisecond {
 		return false

@@ -13,7 +13,7 @@ import (
 
 // respCaller sends the requests of one client over the Redis protocol. It never retries.
 type respCaller struct {
-	addresses []string // by node
+	addresses []string // the Redis address of each node
 	now       func() int64
 
 	conn *respclient.Conn // nil if there is none
@@ -53,7 +53,9 @@ func (c *respCaller) do(
 ) []history.Op {
 	ops, called := slices.Clone(ops), c.now()
 	watched := ops[0].Args.If != nil && !ops[0].Script
-	if watched { // the request history needs a condition, even if the key is never read
+	// Expect a missing key until c.watch has read it. The request history needs a condition even if
+	// that read never happens.
+	if watched {
 		ops[0].Args.If = []history.Condition{{Key: ops[0].Args.If[0].Key, Exists: new(false)}}
 	}
 	commands, selected := make([][][]string, len(ops)), 0
@@ -64,8 +66,8 @@ func (c *respCaller) do(
 			ops[i].Position = i + 1
 		}
 	}
-	// Double the timeout, so that some clients wait long enough to get UNKNOWN, which comes after
-	// 2.5 s.
+	// In an outage, a node returns the error UNKNOWN after 2.5 s. Double the timeout, so that some
+	// clients wait long enough to receive it.
 	if !c.connect(node, 2*patience) {
 		return ops
 	}
@@ -144,7 +146,7 @@ func commandOf(do string, a *history.Args) []string {
 			return []string{"BLPOP", a.Stack, strconv.FormatFloat(float64(a.WaitMs)/1000, 'f', -1, 64)}
 		}
 		return []string{"LPOP", a.Stack, strconv.Itoa(a.Count)}
-	case history.Move: // see txnScript
+	case history.Move: // not a Redis command; txnScript turns it into LMOVE
 		return append([]string{do}, a.Stacks...)
 	case history.Top:
 		return []string{"LINDEX", a.Stack, "0"}
@@ -188,8 +190,9 @@ func understandRESP(op *history.Op, reply respclient.Reply) {
 	}
 }
 
-// resultOf converts a reply to a Result. An error that counts as an answer (see history.IsAnswer)
-// gets that answer's code. Any other error's code is its first word, in lower case.
+// resultOf converts a reply to a Result. A reply that reports a regular outcome, such as a missing
+// key, gets the matching code of package history (see history.IsAnswer). The code of any other
+// error is its first word, in lower case.
 func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result {
 	code := func(code string) history.Result { return history.Result{Code: code} }
 	number, _ := strconv.Atoi(reply.Text)
@@ -225,7 +228,8 @@ func resultOf(do string, a *history.Args, reply respclient.Reply) history.Result
 // resultOfSteps returns the result of a transaction from the replies to one of its branches.
 func resultOfSteps(a *history.Args, held bool, reply respclient.Reply) history.Result {
 	steps := a.Steps(held)
-	var positions []int // of each step's reply; the other replies answer SELECTs
+	// positions holds the index of each step's reply. The other replies belong to SELECT commands.
+	var positions []int
 	replies, selected := 0, 0
 	for i := range steps {
 		replies += len(selecting(&selected, &steps[i].Args)) + 1

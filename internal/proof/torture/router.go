@@ -9,10 +9,11 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// Once a node has joined the cluster, all nodes dial the addresses that their peers advertise,
-// instead of the proxies in --cluster. So in a cluster with non-voters, each node advertises the
-// address of a router. The router reads from a connection's hello which node has dialled, and
-// forwards the connection to the proxy of that link.
+// Faults are injected by one proxy for each link between two nodes, and --cluster lists those
+// proxies. But once a further node has joined, all nodes dial the addresses that their peers
+// advertise instead. So in a cluster with non-voters, each node advertises the address of a router.
+// The router reads the caller's node ID from a connection's first message, the hello, and forwards
+// the connection to the proxy of that link.
 
 // listenRouter starts the router of the node c.nodes[to]. The router runs until the returned
 // listener is closed.

@@ -58,8 +58,8 @@ func (c *loadClient) drawScript(in set) history.Op {
 	if hasWrites(a) && c.random.IntN(10) < 6 {
 		op.Key = fmt.Sprintf("k%d-%d", c.id, c.made)
 	}
-	// Once the cluster has acknowledged the script's text, EVALSHA must not get NOSCRIPT after any
-	// fault.
+	// Send only the script's hash once the cluster has acknowledged its text. This tests that no fault
+	// makes the cluster lose the script: EVALSHA must never get NOSCRIPT.
 	op.ByHash = c.scriptStored && c.random.IntN(4) > 0
 	return op
 }

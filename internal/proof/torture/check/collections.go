@@ -9,16 +9,17 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// A request history records the replies of collections as Redis clients see them. So the model of
-// collections computes such replies directly, and shares no code with the store.
+// This file is the checker's own model of collections. It computes replies directly in the form
+// that Redis clients see, because a request history records them in that form. It shares no code
+// with the store.
 
 // collection is a hash, a set, a sorted set or a stream. It maps each member to a number: the
 // field's value in a hash, 0 in a set, the score in a sorted set, and the entry's position in a
 // stream. A stream's entries have unique values, which serve as the members.
 type collection map[string]int64
 
-// stepCollection executes an operation on a collection, and returns its result. It changes t, which
-// must not be shared yet.
+// stepCollection executes an operation on a collection, and returns its result. It changes t in
+// place, so t must be the caller's private copy.
 func (t things) stepCollection(s *history.Step) history.Result {
 	c := collection{}
 	// The map is stored as a pointer, because things.equal compares with ==.

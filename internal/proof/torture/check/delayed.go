@@ -18,9 +18,10 @@ import (
 // wallClockSlack is how far the cluster's wall clock may be ahead of the clients'.
 const wallClockSlack = time.Second
 
-// withoutWallClock returns an operation's arguments, with a wall-clock time (At) converted to the
-// shortest delay that it allows. If that time may already have passed, and the push has returned no
-// IDs, the push was not delayed, and gets no delay. began is the start of the run.
+// withoutWallClock returns an operation's arguments, in which a push's wall-clock time (At) is
+// converted to the shortest delay that it allows. It adds no delay if the push turned out not to be
+// delayed: At may already have passed, and the response has no IDs of delayed items. began is the
+// start of the run.
 func (a *act) withoutWallClock(began time.Time) *history.Args {
 	args := a.op.Args
 	if args.At != "" {
@@ -43,8 +44,9 @@ func minBackoffMs(l model.Lease) uint64 {
 	return (whole + 1) / 2
 }
 
-// removeJitter shortens each backoff that a nack of r has started to its minimum. before and t are
-// the states before and after r. It changes only the stacks of t that r has replaced.
+// removeJitter removes the random part of each backoff that a nack in request r has started, which
+// leaves the shortest possible backoff. before and t are the states before and after r. It changes
+// only stacks that r has replaced, and so none that t shares with before.
 func (t things) removeJitter(before things, r *request) {
 	for _, d := range r.deeds() {
 		was, _ := before[d.args.Stack].(*model.Stack)
@@ -60,9 +62,9 @@ func (t things) removeJitter(before things, r *request) {
 	}
 }
 
-// delivered returns one state for each delayed item of s that can become due by the time by. That
-// state is t after the item has entered its stack. The values of one push have consecutive IDs, and
-// must become due in that order.
+// delivered returns the states that can follow t when one delayed item of s enters its stack. There
+// is one state for each item that can be due at or before the time `by`. The values of one push
+// have consecutive IDs, and must become due in that order.
 func (t things) delivered(name string, s *model.Stack, by, version uint64) (all []things) {
 	for _, d := range s.Delayed {
 		if d.At <= by && (d.Returns || !slices.ContainsFunc(s.Delayed, func(x model.Delayed) bool {
@@ -76,9 +78,9 @@ func (t things) delivered(name string, s *model.Stack, by, version uint64) (all 
 	return all
 }
 
-// explainDelayed is like explain, for a list of delayed items: it reports whether the items that
-// the client received (told) match the model's rows, in any order. If an item's push or reserve has
-// an unknown outcome, it stores the item's real ID in t.
+// explainDelayed reports whether the list of delayed items that the client received (told) matches
+// the model's rows, in any order. An item has a placeholder ID if the push or reserve that would
+// have returned its ID got no response. explainDelayed then stores the real ID in t.
 func (t things) explainDelayed(name string, rows []execution.Row, told []history.Item) bool {
 	for _, item := range told {
 		i := slices.IndexFunc(rows, func(r execution.Row) bool {

@@ -10,10 +10,11 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
-// A kill excuses the loss of items that the node had not yet put back. But in a long run every node
-// is killed at some time, which would excuse every loss. So a kill is no longer an excuse once the
-// node has acknowledged provingWrites writes since the client left, each begun at least provingGap
-// after the previous one ended. Putting items back takes only one such write.
+// A node puts back popped items that it could not deliver, but may lose them if it is killed first.
+// In a long run every node is killed at some time, so the check cannot accept every later kill as
+// the cause of a loss. It rejects the kill as a cause if, between the disconnect and the kill, the
+// node has acknowledged provingWrites writes, each begun at least provingGap after the previous one
+// ended. The node has then had ample time, because putting items back takes only one write.
 const provingWrites, provingGap = 15, int64(100 * time.Millisecond)
 
 // departures checks that no item is duplicated or lost when a client disconnects during its pops.

@@ -43,12 +43,14 @@ func valuesByID(stack string, deeds []deed) (leased, delayed map[uint64]string) 
 	return leased, delayed
 }
 
-// removals returns the values that were popped, acknowledged or cancelled. excused is the number of
-// further values that may be missing from the last read of the stack.
+// removals returns the values that are known to have been popped, acknowledged or cancelled.
+// excused is the number of further values that may rightly be missing from the last read of the
+// stack, for example because a pop has an unknown outcome, or because they are still reserved or
+// delayed.
 func removals(stack string, deeds []deed) (removed []string, excused int) {
 	leased, delayed := valuesByID(stack, deeds)
 	hidden := len(leased) // values that may still be reserved or delayed
-	unknown := 0          // hidden values that may have been acknowledged or cancelled
+	unknown := 0          // how many of those may have been acknowledged or cancelled
 	remove := func(values map[uint64]string, id uint64) {
 		if value, known := values[id]; known {
 			removed, hidden = append(removed, value), hidden-1
@@ -63,7 +65,7 @@ func removals(stack string, deeds []deed) (removed []string, excused int) {
 		case d.do == history.Push && d.args.Delays():
 			hidden += len(d.args.Values)
 		case d.fate == open && takes:
-			excused += min(max(1, d.args.Count), math.MaxInt32) // more would overflow
+			excused += min(max(1, d.args.Count), math.MaxInt32) // the cap keeps the sum from overflowing
 		case d.fate == open && (d.do == history.Ack || d.do == history.Cancel):
 			unknown++
 		case d.result == nil:

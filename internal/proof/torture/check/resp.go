@@ -12,8 +12,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
 )
 
-// A Redis client sees less of a reply than an HTTP client does: no revision, no log index, and no
-// size after a pop. The commands of its pipeline take effect in order.
+// This file checks requests over the Redis protocol, which differ from HTTP requests in two ways.
+// Their replies have no revision, no log index, and no size after a pop. And the commands of one
+// pipeline must take effect in order.
 
 // encodeRESP encodes a request of the Redis protocol as a command for the model. Even a read is
 // wrapped in a dispatch.Exec. It leaves out the steps on collections. For a transaction, held
@@ -54,7 +55,8 @@ func (t things) stepRESP(r *request) (ok bool, next things) {
 	s, ctx := model.StoreOf(maps.All(t)), r.context
 	held, encoded := conditionsHold(s, r), r.encoded
 	if !t.inOrder(r.op) || !held && !r.op.Script {
-		return r.answer == nil, t // it never took effect
+		// The request cannot take effect in this state, which is consistent only if it got no response.
+		return r.answer == nil, t
 	}
 	if !held {
 		encoded = encodeRESP(r.op, false)
@@ -92,14 +94,14 @@ func conditionsHold(s *model.Store, r *request) bool {
 		decoded(s.Apply(&ctx, encode(history.Txn, &conditions)).Reply).Txn.Held
 }
 
-// position identifies the last command that has taken effect in a client's latest pipeline, by the
-// pipeline's call time and the command's number.
+// position records how far a client's latest pipeline has taken effect. call is the time at which
+// the pipeline was sent, and number identifies its last command that has taken effect.
 type position struct {
 	call   int64
 	number int
 }
 
-// pipelineOf returns the key under which a things map stores the position of op's client.
+// pipelineOf returns the key in a things map that holds the pipeline position of op's client.
 func pipelineOf(op *history.Op) string { return "\x00" + strconv.Itoa(op.Client) }
 
 // inOrder reports whether no later command of an operation's pipeline has taken effect.
@@ -108,7 +110,8 @@ func (t things) inOrder(op *history.Op) bool {
 	return op.Position == 0 || last.call != op.CallNs || last.number < op.Position
 }
 
-// resultRESP converts the model's encoded reply to a step into the result that a Redis client sees.
+// resultRESP converts the model's encoded reply for the operation `do` into the result that a Redis
+// client sees.
 func resultRESP(do string, encoded []byte) history.Result {
 	r := decoded(encoded)
 	switch takes := do == history.Pop || do == history.Top || do == history.Move; {

@@ -12,19 +12,20 @@ import (
 )
 
 // undelivered holds the items that a Redis pop has taken, if its client got no reply. The node may
-// put them back once, at any later time. It may also never do so, because it may have written the
-// reply. The items can return even after their key was deleted, because the store may forget the
-// deletion.
+// put them back once, at any later time. It may also never do so, because it may have sent a reply
+// that was lost. The items can return even after their key was deleted, because the store keeps
+// only a limited record of deletions.
 type undelivered struct {
 	from   string
-	values []string // of a stack, the top last; or a member and its score
+	values []string // a stack's values with the top last, or a member and its score
 	sorted bool
-	items  []model.Item // the same as values; nil unless they return with their jobs
+	// items holds the values together with their jobs. It is nil if they return without jobs.
+	items []model.Item
 }
 
-// noteUndelivered records the items that r has taken, if r is a pop outside MULTI, scripts and
-// ONCE. r is a request that got no reply. It changes t, the state after the request, which must not
-// be shared yet.
+// noteUndelivered records the items that r has taken, because the node may put them back. r is a
+// request that got no reply, and is ignored unless it is a pop outside MULTI, scripts and ONCE. t
+// is the state after r, and is changed in place, so it must be the caller's private copy.
 func (t things) noteUndelivered(before things, r *request, results []history.Result) {
 	op := r.op
 	if op.Op != history.Pop && op.Op != history.ZPopMin || op.Key != "" ||
@@ -74,7 +75,7 @@ func (u *undelivered) putBack(t things, ctx statemachine.Context) things {
 	score, _ := strconv.ParseInt(u.values[1], 10, 64) // the model has formatted it
 	next, c := maps.Clone(t), collection{u.values[0]: score}
 	if was, found := t[u.from].(*collection); found {
-		maps.Copy(c, *was) // a member that exists again keeps its score
+		maps.Copy(c, *was) // if the member was added again, its new score wins
 	}
 	next[u.from] = &c
 	return next

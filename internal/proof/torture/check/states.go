@@ -10,9 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// states is the set of all states that a part may be in, given the responses so far. Delays and
-// leases that end in an unknown order can make the set large, so it finds duplicates by their
-// hashes.
+// states is the set of all states that a part (a group of objects that is checked by itself) may be
+// in, given the responses so far. Delays and leases that end in an unknown order can make the set
+// large, so it finds duplicates by their hashes.
 type states struct {
 	all    []things
 	byHash map[uint64][]things
@@ -75,9 +75,9 @@ func (s *states) String() string {
 	return "{" + strings.Join(slices.Compact(all), ", ") + "}"
 }
 
-// dropUnobserved clears the details that no response in a request history shows, so that they do
-// not multiply the states. It writes only fields that are not clear yet, and so never writes to a
-// stack that is already shared by a set of states.
+// dropUnobserved clears the fields that no response in a request history shows, so that states that
+// differ only in those fields count as one. It skips a field that is already clear. That way it
+// never writes to a stack that other states share, because such a stack was cleared before.
 func (t things) dropUnobserved() {
 	drop := func(i *model.Item, keptError string) {
 		job := keyspace.Job{ID: min(i.Job.ID, unknownOp), Error: keptError}
@@ -109,8 +109,8 @@ func (t things) dropUnobserved() {
 	}
 }
 
-// hash returns a hash of the number of names, and of the stacks' items and leases with their
-// places. Equal states have equal hashes.
+// hash returns a hash of a state. It covers only the number of names, and the items and leases of
+// the stacks, including their Place fields. Equal states have equal hashes.
 func (t things) hash() (sum uint64) {
 	for _, thing := range t {
 		hash := uint64(1)

@@ -20,7 +20,7 @@ const (
 	Unlink   = "unlink"
 )
 
-// OnCollection reports whether an operation is one of those above.
+// OnCollection reports whether an operation works on a hash, a set, a sorted set or a stream.
 func OnCollection(operation string) bool {
 	switch operation {
 	case HIncrBy, HDel, HGetAll, SAdd, SRem, SMembers, ZIncrBy, ZPopMin, ZRange, XAdd, XRange, Unlink:
@@ -29,8 +29,9 @@ func OnCollection(operation string) bool {
 	return false
 }
 
-// wrongCollection returns what is invalid in the arguments, or "". Args.wrong calls it if the
-// operation works on collections, or if the arguments name a collection or a database.
+// wrongCollection validates the arguments of an operation on a collection, and returns an error
+// message, or "" if they are valid. Args.wrong also calls it for any other operation whose
+// arguments name a collection or a database, and always gets an error then.
 func (a *Args) wrongCollection(operation string) string {
 	if !OnCollection(operation) || a.Collection == "" || a.Stack+a.Key+a.Name != "" ||
 		a.Stacks != nil || a.If != nil || a.Then != nil || a.Else != nil {

@@ -12,15 +12,17 @@ type Departure struct {
 	Items []string `json:"items"`
 	Added bool     `json:"added,omitempty"` // the command that adds Items was acknowledged
 
-	Commands []string `json:"commands"` // sent in one write
+	Commands []string `json:"commands"` // the pipeline, sent in one write to the socket
 	Node     int      `json:"node"`
 	CallNs   int64    `json:"call_ns"`
 	ReturnNs int64    `json:"return_ns"`
 
 	Delivered []string `json:"delivered,omitempty"`
-	// Unanswered is the number of items that the pops without a reply, or with UNKNOWN, asked for.
+	// Unanswered is the total number of items requested by the pops that got no reply, or that got the
+	// error UNKNOWN.
 	Unanswered int `json:"unanswered,omitempty"`
-	// Unread is true if the client did not read to the end, so further replies may have been written.
+	// Unread is true if the client did not read until the connection ended, so the node may have sent
+	// further replies.
 	Unread bool `json:"unread,omitempty"`
 	// KilledNs is the time at which the node's process that received the pops was killed, or timed out
 	// while stopping. It is 0 if neither happened.
@@ -40,7 +42,7 @@ func (d *Departure) Missing() []string {
 	})
 }
 
-// wrong returns what is impossible about a departure, or "".
+// wrong returns an error message if the departure's fields are invalid, or else "".
 func (d *Departure) wrong() string {
 	const maxItems = 100
 	switch {
