@@ -14,13 +14,13 @@ import (
 // key, and is retried at random nodes until one acknowledges it.
 type Load struct {
 	Stack           string
-	URLs            []string // of the nodes to use; see SetURLs
+	URLs            []string // the URLs of the nodes to use; see SetURLs
 	mu              sync.Mutex
 	PushesPerClient int
 	Clients         int
 	Gate            func(done int) bool // reports whether a client may continue after done pushes
 
-	Acked    [][]string // by client, in order
+	Acked    [][]string // the acknowledged values of each client, in order
 	Acks     atomic.Int64
 	Attempts atomic.Int64
 	Stopping atomic.Bool

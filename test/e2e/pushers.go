@@ -43,7 +43,7 @@ func (p *Pushers) AddClient(c *client.Client) {
 	})
 }
 
-// AddCommand adds a pusher that runs the command line for each value.
+// AddCommand adds a pusher that runs `drystone push` with the given flags for each value.
 func (p *Pushers) AddCommand(flags ...string) {
 	binary := proc.Binary(p.t)
 	p.Add(func(value string) error {

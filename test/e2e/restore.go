@@ -37,8 +37,9 @@ func AwaitWrite(t *testing.T, folder string, node uint64, write string) (string,
 	return found[0], lines
 }
 
-// WithRestored runs `drystone restore` with the arguments in source for node 1 of a new cluster. It
-// starts the cluster, calls check with the URL of the last node, and then kills the nodes.
+// WithRestored creates a cluster, and fills the directory of node 1 by running `drystone restore`
+// with the arguments in source. It starts the cluster, calls check with the URL of the last node,
+// and then kills the nodes.
 func WithRestored(t *testing.T, o proc.Options, source []string, check func(url string)) {
 	t.Helper()
 	c := proc.New(t, o)
@@ -74,7 +75,8 @@ func RecoverDir(t *testing.T, dir string) (s Survivor) {
 	return s
 }
 
-// RestoreDir restores the data of a stopped node's directory, from, into the new data directory to.
+// RestoreDir restores the data in the directory `from`, whose node has stopped, into the new data
+// directory `to`.
 func RestoreDir(t *testing.T, from, to string) {
 	t.Helper()
 	s, release, err := recovery.Open(from)

@@ -13,14 +13,14 @@ import (
 
 // Writers push small values at a fixed rate, and measure the latency of each push.
 type Writers struct {
-	urls     []string // one writer each
+	urls     []string // one writer runs for each URL
 	interval time.Duration
 	stack    string
 
 	stop    chan struct{}
 	running sync.WaitGroup
 	mu      sync.Mutex
-	took    []time.Duration // since the last call of Lap
+	took    []time.Duration // the latencies since the last call of Lap
 	failed  int
 }
 

@@ -7,9 +7,9 @@ import (
 	"path"
 )
 
-// selector is the environment variable that selects a mutant at run time. A change to package raft
-// recompiles most of a program, which takes longer than finding most mutants does. So a hunt builds
-// each program only once, as a combined program that contains all mutants.
+// selector is the environment variable that selects a mutant at run time. Recompiling a program for
+// a change to package raft usually takes longer than detecting the mutant. So each program is built
+// only once, as a combined program that contains all mutants.
 const selector = "MUTANT"
 
 // selecting makes c run a combined program with the mutant id, or with no mutant if id is "". It
@@ -19,9 +19,10 @@ func selecting(id string, c *exec.Cmd) *exec.Cmd {
 	return c
 }
 
-// withAll is like tree.with, but returns the changed files of a combined program. Each mutated
-// function begins with one branch for each of its mutants, which runs the mutated body. The fields
-// that a mutant adds to a struct are always present.
+// withAll returns the changed source files of a combined program, which contains all the mutants.
+// Each mutated function begins with one if statement for each of its mutants, which runs the
+// mutated body if that mutant is selected. The fields that a mutant adds to a struct are always
+// present.
 func (t *tree) withAll(mutants []mutant) (map[string]string, error) {
 	var all []change
 	switches := map[string]string{} // the declarations of the mutants' bool variables, by directory

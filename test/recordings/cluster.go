@@ -11,24 +11,27 @@ import (
 
 const (
 	hopMs     = 14 // the latency of a message
-	timeoutMs = 20 // the part of an election timeout that is recorded
-	pauseMs   = 4  // from an event to its caption
+	timeoutMs = 20 // how long an election timeout lasts in the recording
+	pauseMs   = 4  // the delay between an event and its caption
 	stackName = "stack"
 )
 
 var voters = []raft.NodeID{1, 2, 3}
 
-// cluster is the network, the disks and the client of three nodes. Messages travel in rounds, and a
-// node's clock ticks only when the script says so. Raft's safety must not depend on either.
+// cluster simulates three nodes, with their network, their disks and a client. Messages travel in
+// rounds, and a node's clock ticks only when the script says so. This timing is artificial, but
+// Raft must be safe under any timing.
 type cluster struct {
 	nodes        []*node
 	flying       []raft.Message
-	cuts         [][2]raft.NodeID // from, to
+	cuts         [][2]raft.NodeID // the broken links, each as sender and receiver
 	acknowledged []string
 
-	mutated  bool // selects only the captions, not the nodes' behaviour
+	// mutated is true if a mutant is compiled in. It selects the captions and the expected result, and
+	// does not affect the nodes.
+	mutated  bool
 	nowMs    int64
-	lines    []byte // the events
+	lines    []byte // the recorded events, one JSON line each
 	captions []caption
 	err      error
 }
@@ -41,7 +44,7 @@ type node struct {
 	slowDisk bool       // no write completes before the next crash
 	stack    []string   // the state machine
 	pushed   raft.Index // the last entry that changed stack
-	waiting  []request  // without a reply, oldest first
+	waiting  []request  // the requests that have no reply yet, oldest first
 	timer    events.Timer
 }
 
@@ -64,7 +67,8 @@ func newCluster(mutated bool) *cluster {
 
 // load creates the node's Raft from its disk, and discards all state that is not on the disk.
 func (n *node) load() {
-	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 63}, n.disk) // one entry for each message
+	// MaxAppendBytes is so low that each message carries only one entry.
+	n.raft = raft.New(raft.Config{ID: n.id, MaxAppendBytes: 63}, n.disk)
 	n.raft.DeferCommit(true)
 	n.stack, n.pushed, n.waiting, n.slowDisk = nil, 0, nil, false
 }

@@ -16,9 +16,10 @@ import (
 	"path/filepath"
 )
 
-// bug is the mutant that this program was built with, and its first hunk.
+// bug describes the mutant that this program was built with, and the first code change that it
+// makes.
 type bug struct {
-	Mutant   string `json:"mutant"` // "": none
+	Mutant   string `json:"mutant"` // "" if no mutant is compiled in
 	Function string `json:"function"`
 	Old      string `json:"old"`
 	New      string `json:"new"`
@@ -38,8 +39,9 @@ func main() {
 	}
 }
 
-// writeAll writes the list of rules, and records the rule that b breaks. Without a mutant it
-// records all rules. It prints the mutants of the recorded rules.
+// writeAll writes the recordings and the list of rules below dir. With a mutant, it records only
+// the rule that b breaks, and otherwise all rules. For each recorded rule, it prints the ID of that
+// rule's mutant.
 func writeAll(dir string, b bug) error {
 	if err := os.MkdirAll(filepath.Join(dir, "recordings"), 0o755); err != nil {
 		return err

@@ -90,13 +90,13 @@ func (c *cluster) report(n *node) {
 	c.emit(n.id, s)
 }
 
-// say adds a caption to the run, with or without the mutant. picture is the state that the caption
-// describes, and say checks that it equals c.picture().
+// say adds a caption to the recording, whether or not a mutant is compiled in. picture is the
+// cluster state that the caption describes, and say checks that it equals c.picture().
 func (c *cluster) say(picture, text string) {
 	if got := c.picture(); got != picture {
 		c.failf("the caption %.40q is written for\n\t%s, but the cluster is\n\t%s", text, picture, got)
 	}
-	if len(c.captions) > 0 { // a recording begins at its first caption
+	if len(c.captions) > 0 { // no pause before the first caption, where playback begins
 		c.nowMs += pauseMs
 	}
 	for _, n := range c.nodes {

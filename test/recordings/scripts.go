@@ -6,7 +6,7 @@ type rule struct {
 	ID       string `json:"id"`
 	Title    string `json:"title"`
 	About    string `json:"about"`
-	Section  string `json:"section"` // of the paper
+	Section  string `json:"section"` // the section of the Raft paper
 	File     string `json:"file"`
 	Function string `json:"function"`
 	mutant   string
@@ -206,7 +206,7 @@ func olderTerm(c *cluster) {
 		`The network came back. n1 learned that its term was over, and won term 3. Next it copies its
 		log to n2, one entry at a time.`)
 
-	c.deliver(4) // the no-op, its refusal, A, and its confirmation
+	c.deliver(4) // Four rounds: n1 sends its no-op, n2 rejects it, n1 sends A, and n2 confirms A.
 	c.sayBroken("leader 3 -A|-, follower 3 -|A, down 2 -|-; ok A",
 		`Here is the bug: n1 counted two copies of A, committed it, and acknowledged it. That looks
 		safe, but A is from term 1, and its rival from term 2 is still on n3's disk.`)

@@ -29,7 +29,7 @@ type Server struct {
 	Log      *warningtest.Log
 	Client   *http.Client
 
-	Descriptors atomic.Int64 // the limit on file descriptors that the connection budget uses
+	Descriptors atomic.Int64 // the limit on open files, from which Conns derives its limit
 }
 
 // Application is the application that the tests run.

@@ -22,8 +22,8 @@ func (f *Server) RequireTokens(grants ...auth.Grant) {
 	f.API.Gateway().SetTokens(tokens, true)
 }
 
-// As returns the Authorization header for the grant of RequireTokens with that name, followed by
-// more, in the form that Call takes.
+// As returns header names and values for Server.Call that authenticate as the named grant of
+// RequireTokens. It appends the further headers in more.
 func As(name string, more ...string) []string {
 	return append([]string{"Authorization", "Bearer secret-" + name}, more...)
 }

@@ -21,7 +21,8 @@ func InBubble(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	slow.SerializeBubbles()
 	synctest.Test(t, func(t *testing.T) {
-		// The clock stops when the test ends, and the goroutines of closed connections need it to exit.
+		// The virtual clock stops when the test ends, but the goroutines of closed connections exit only
+		// once time has passed. So let a minute pass first.
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		test(t)
 	})

@@ -21,10 +21,12 @@ import (
 
 // Member is the configuration that the cluster assigns to a node. It stays valid over restarts.
 type Member struct {
-	ID    uint64 // from 1
-	Dir   string
-	Peer  string            // the address on which the node listens for peers
-	Peers map[uint64]string // by ID, the addresses that the node dials, and its own address
+	ID   uint64 // from 1
+	Dir  string
+	Peer string // the address on which the node listens for peers
+	// Peers maps each other node's ID to the address at which this node dials it, and this node's ID
+	// to Peer.
+	Peers map[uint64]string
 }
 
 // Driver has the functions by which a cluster controls nodes of type N.

@@ -22,8 +22,8 @@ var (
 
 const (
 	statements = 24
-	// From maxDepth on, a rule expands to its first alternative, unless the random choice names no
-	// further rule.
+	// maxDepth bounds the recursion of the grammar. From this depth on, a randomly chosen alternative
+	// that refers to a further rule is replaced by the rule's first alternative.
 	maxDepth = 5
 	epilogue = "return table.concat(lines, '\\n')"
 )

@@ -32,13 +32,13 @@ func (p slowPackage) Run() int {
 	return p.m.Run()
 }
 
-// Sample runs the given tests of a slow package as if the flag -short were set, so that a run
-// without slow tests still covers some of the package. It runs none of them if slow tests are
-// requested, or if the user has set -short.
+// Sample runs the given tests of a slow package, so that a run without slow tests still covers some
+// of the package. It sets the flag -short for them, but [Long] does not skip them. It runs none of
+// them if slow tests are requested, or if the user has set -short.
 //
-// Every slow package must call Sample, even with no tests to run, so that a test reads TEST_SLOW.
-// Go's cache of test results depends only on the environment variables that a test reads, and not
-// on the variables that TestMain reads.
+// Every slow package must call Sample, even with no tests to run, because Sample reads TEST_SLOW
+// from within a test. Go's cache of test results ignores the environment variables that only
+// TestMain reads, and would otherwise reuse a result after TEST_SLOW has changed.
 func Sample(t *testing.T, tests ...func(*testing.T)) {
 	if isAsked() {
 		return

@@ -47,7 +47,8 @@ func (l *Log) String() string {
 	return l.text.String()
 }
 
-// InProcess returns the node with this HTTP handler and log. The token may be empty.
+// InProcess returns a Node for a node that runs in this process, given its HTTP handler and its
+// log. token is the bearer token for requests, and may be empty.
 func InProcess(handler http.Handler, token string, log *Log) Node {
 	return Node{Log: log.String, Get: func(path string) string {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "https://localhost"+path, nil)

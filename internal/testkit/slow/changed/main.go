@@ -154,7 +154,8 @@ func (all declarations) add(name, source string) error {
 }
 
 func (all declarations) record(node ast.Node, names ...*ast.Ident) {
-	// Without positions, the text does not depend on line breaks. Printing to memory cannot fail.
+	// The empty FileSet has no source positions, so the printed text does not depend on line breaks.
+	// Printing to memory cannot fail.
 	var text bytes.Buffer
 	_ = printer.Fprint(&text, token.NewFileSet(), node)
 	for _, name := range names {

@@ -97,8 +97,9 @@ type event struct {
 	Elapsed float64
 }
 
-// summarize reads events to their end. It writes a line to durations for each test and subtest, and
-// to notes for each that was left out: the reason, a tab, and the name.
+// summarize reads all events of `go test -json`, and prints the summary to out. For each test and
+// subtest that ran, it writes a line to durations. For each that package slow has skipped, it
+// writes a line to notes: the reason, a tab, and the name.
 func summarize(events io.Reader, out, durations, notes io.Writer) {
 	pending := map[string][]event{} // by package: the output of the tests that have not ended
 	// failed holds the output of failed tests, by package. It is kept even if the test passes in a
@@ -195,8 +196,8 @@ const screenLines = 24
 // messageStart matches the first line of a message of t.Error, t.Fatal or t.Log.
 var messageStart = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
 
-// repeatMessages prints the first line of each of the last messages again. In a failed test, the
-// nodes' logs follow the message with the cause, and push it off the screen.
+// repeatMessages prints the last messages of the tests again, one line each. A failed test prints
+// the nodes' logs after its error message, so the message would otherwise scroll off the screen.
 func repeatMessages(out io.Writer, output []event) {
 	var messages []string
 	for _, e := range output {
