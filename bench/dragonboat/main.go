@@ -26,8 +26,9 @@ const (
 	timeout = 10 * time.Second // for each request
 )
 
-// node uses the library's fastest form: the log store tan, and asynchronous proposals, which need
-// no context for each call. Its session does not deduplicate, except in KeyedCaller.
+// node is a library.Log on dragonboat, in that library's fastest setup: the log store named tan,
+// and asynchronous proposals, which need no context for each call. Its client session does not
+// deduplicate commands. KeyedCaller makes a copy of the node with a session that does.
 type node struct {
 	host    *dragonboat.NodeHost
 	session *client.Session
@@ -50,7 +51,7 @@ func open(c library.Config) (library.Log, error) {
 	create := func(_, _ uint64) statemachine.IStateMachine { return machine{library.State{}} }
 	return n, host.StartReplica(members, false, create, config.Config{
 		ShardID: shard, ReplicaID: n.id, HeartbeatRTT: 1, ElectionRTT: 10, CheckQuorum: true,
-		// The overhead keeps enough entries that a lagging follower needs no snapshot.
+		// CompactionOverhead keeps enough log entries that a lagging follower needs no snapshot.
 		SnapshotEntries: 200_000, CompactionOverhead: 100_000,
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// drystoneLog uses only the public package.
+// drystoneLog is a Log on drystone. It uses only drystone's public API.
 type drystoneLog struct {
 	*drystone.Log
 	keys atomic.Uint64
@@ -59,7 +59,8 @@ func (l *drystoneLog) Propose(ctx context.Context, command []byte) error {
 func (l *drystoneLog) KeyedCaller(context.Context) (Propose, error) { return l.proposeOnce, nil }
 
 func (l *drystoneLog) proposeOnce(ctx context.Context, command []byte) error {
-	// The multiplication scatters the keys, as those of real callers are, and keeps them distinct.
+	// Multiplying a counter by this odd number gives distinct keys that look random, like the
+	// idempotency keys of real callers.
 	const odd = 0x9e3779b97f4a7c15
 	_, err := l.ProposeOnce(ctx, strconv.FormatUint(l.keys.Add(1)*odd, 16), command)
 	return err

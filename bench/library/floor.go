@@ -13,10 +13,11 @@ import (
 	"time"
 )
 
-// The floor does the least that a durable log of three nodes must do. The first node sends each
-// batch of commands to the others, and all three write it to a preallocated file. When its own
-// write and one follower's are durable, it applies the batch and wakes the callers. There are no
-// elections, terms, checksums, timeouts, snapshots or recovery, and any error ends the process.
+// The floor is a baseline that does only the work that no durable log of three nodes can avoid. The
+// first node sends each batch of commands to the others, and all three write it to a preallocated
+// file. When the batch is durable on the first node and on one follower, the first node applies it
+// and wakes the callers. There are no elections, terms, checksums, timeouts, snapshots or recovery,
+// and any error ends the process.
 
 func openFloor(c Config) (Log, error) {
 	file, err := CreateRing(c.Dir)
@@ -36,7 +37,7 @@ func openFloor(c Config) (Log, error) {
 	for _, address := range c.Peers[1:] {
 		follower, err := net.Dial("tcp", address)
 		for ; err != nil; follower, err = net.Dial("tcp", address) {
-			time.Sleep(10 * time.Millisecond) // it has not started yet
+			time.Sleep(10 * time.Millisecond) // the follower has not started yet
 		}
 		l.followers = append(l.followers, follower)
 		go func() { log.Fatal(l.readAcknowledgements(follower)) }()
@@ -53,7 +54,7 @@ type floorLeader struct {
 	mu       sync.Mutex
 	pending  sync.Cond     // signals that commands is not empty
 	commands []byte        // the next batch
-	done     chan struct{} // closed when that batch is applied
+	done     chan struct{} // closed when the next batch has been applied
 }
 
 func (l *floorLeader) Leads(context.Context) bool { return true }
@@ -167,7 +168,8 @@ func CreateRing(dir string) (*Ring, error) {
 		return nil, err
 	}
 	defer file.Close()
-	// Large writes would give the page cache large folios, which make small writes slower.
+	// Write the zeros in small pieces. After large writes, Linux would cache the file in large units
+	// (folios), which make the later small writes slower.
 	zeros := make([]byte, 4096)
 	for range ringBytes / len(zeros) {
 		if _, err := file.Write(zeros); err != nil {

@@ -86,7 +86,8 @@ func Run(args []string, open func(Config) (Log, error)) {
 	log.Fatal(Serve(args[1], n))
 }
 
-// Node has the methods that the benchmark calls by RPC. The zero value has no log to write to.
+// Node has the methods that the benchmark calls by RPC. The zero value has no Log, so it serves
+// only profiles and LiveBytes.
 type Node struct {
 	Profiler
 	log Log
@@ -149,7 +150,7 @@ func (n *Node) newCalls(ctx context.Context, w Workload) (calls []load.Call, err
 				return nil, err
 			}
 		}
-		// The callers do not pass ctx on, since they would all contend for its channel.
+		// Propose with the background context. With ctx, all callers would contend for one Done channel.
 		calls = append(calls, func(_ context.Context, key int) error {
 			return propose(context.Background(), newCommand(key))
 		})

@@ -40,7 +40,7 @@ const (
 	LargeJobs  JobKind = "2KB"         // 2 KB of nested JSON; a dozen values differ between jobs
 	UniqueJobs JobKind = "unique"      // like PlainJobs, but each has a random Name
 	FewGroups  JobKind = "10-groups"   // like PlainJobs, but Name is one of 10 job groups
-	ManyGroups JobKind = "1000-groups" // the same with 1,000 job groups
+	ManyGroups JobKind = "1000-groups" // like FewGroups, with 1,000 job groups
 )
 
 // Groups returns the number of job groups over which a backlog is spread evenly, or 0 if its jobs

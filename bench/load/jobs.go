@@ -40,7 +40,7 @@ func Jobs(
 	}
 	workers.Go(func() {
 		stop(work(ctx, func(job []byte) {
-			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // as formatted above
+			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // a job holds its producer's number
 			select {
 			case handled[producer] <- struct{}{}:
 			default:

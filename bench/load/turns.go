@@ -13,8 +13,8 @@ import (
 type Turn func(d time.Duration) (Sample, error)
 
 // InTurns returns a Turn that runs the calls concurrently, each in a closed loop. Even the shortest
-// turn makes at least one call. The callers keep their goroutines until ctx ends, so that a turn
-// does not pay for new stacks.
+// turn makes at least one call. The goroutines live until ctx ends, so that their stacks do not
+// have to grow again in each turn.
 func InTurns(ctx context.Context, calls []Call) Turn {
 	deadlines := make(chan time.Time)
 	finished := make(chan error, len(calls))

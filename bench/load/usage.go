@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Usage holds the CPU time, context switches and input of a cluster's processes. Only Linux reports
-// them; elsewhere they are zero.
+// Usage holds the CPU time and context switches of a cluster's processes, and the bytes that a
+// follower has read. Only Linux reports these figures; elsewhere they are zero.
 type Usage struct {
 	cpu, leaderCPU time.Duration
 	switches       int64
@@ -71,7 +71,8 @@ func IsWorking(pids []int) bool {
 
 // Children returns the IDs of the processes that the main thread of a process has started.
 func Children(pid int) (children []int) {
-	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // it may have ended
+	// The process may have ended, and then has no children.
+	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
 	for field := range strings.FieldsSeq(string(list)) {
 		if child, err := strconv.Atoi(field); err == nil {
 			children = append(children, child)
@@ -91,7 +92,9 @@ func CPUTime(pids ...int) (sum time.Duration) {
 // cpuTime reads a process's CPU clock. That clock counts nanoseconds, whereas /proc has a
 // resolution of 10 ms.
 func cpuTime(pid int) time.Duration {
-	const scheduledTime = 2 // this clock type gives the ID that clock_getcpuclockid(3) returns
+	// Linux encodes a process's CPU clock ID from the process ID and a clock type. With this type, the
+	// ID is the same as from clock_getcpuclockid(3).
+	const scheduledTime = 2
 	var t unix.Timespec
 	if unix.ClockGettime(int32(^pid<<3|scheduledTime), &t) != nil {
 		return 0

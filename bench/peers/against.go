@@ -16,9 +16,10 @@ func declareAgainstFlag(o *options) {
 		"and the outbox uses BINARY.river, a build of bench/river")
 }
 
-// against returns the plan with other drystone binaries as peers. Each experiment and row of
-// drystone is followed by a copy for each binary. The copy's name ends with @ and the binary's file
-// name. The rows about job groups are not copied for a binary that lacks job groups.
+// against returns the plan extended to compare drystone with other drystone binaries. For each
+// binary, it adds a copy of each of drystone's experiments, and a row for each figure that the plan
+// reports for drystone. The added names end with @ and the binary's file name. A binary that lacks
+// job groups gets no rows about job groups.
 func (p plan) against(binaries []string) (plan, error) {
 	var suffixes []string
 	for _, binary := range binaries {

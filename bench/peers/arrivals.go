@@ -113,7 +113,8 @@ func (a arrivals) inTurns(ctx context.Context, t *trial, call load.Call) load.Tu
 	}
 }
 
-// checkFloor returns an error if a median is so low that the system must have bypassed a delay.
+// checkFloor returns an error if the median latency is below the simulated delays: a round trip,
+// plus a sync for a write. The system must then have bypassed one of these delays.
 func (a arrivals) checkFloor(medianMs float64, delays zones.Delays) error {
 	floor := 2 * delays.Link
 	if a.operation != "get" {
@@ -125,8 +126,9 @@ func (a arrivals) checkFloor(medianMs float64, delays zones.Delays) error {
 	return nil
 }
 
-// run sends requests for d, and waits for them. A latency counts from the request's scheduled
-// time, so a stall of the load generator causes no coordinated omission.
+// run sends requests for the duration d, and waits for their replies. A latency counts from the
+// time at which the request was scheduled. So if the load generator stalls, the latencies include
+// that stall, and do not hide it (coordinated omission).
 func (a arrivals) run(ctx context.Context, d time.Duration, call load.Call) (
 	load.Histogram, error,
 ) {

@@ -19,7 +19,7 @@ const backlogGroup, kindsGroup = "backlog", "kinds"
 const (
 	backlogQueue = "backlog"
 
-	// bulkWorkload enqueues bulkJobs with each call.
+	// bulkWorkload is the workload that only enqueues, with bulkJobs jobs in each call.
 	bulkWorkload = "enqueue"
 	bulkJobs     = 10_000
 
@@ -61,7 +61,7 @@ func backlogRows(workloads []string) (all []row) {
 
 func newDrain(workload string) (d load.Drain) {
 	parts := strings.Split(workload, "/")
-	d.Slots, _ = strconv.Atoi(parts[1]) // workloads are constants
+	d.Slots, _ = strconv.Atoi(parts[1]) // the workload names are valid constants
 	d.JobTime, _ = time.ParseDuration(parts[2])
 	return d
 }
@@ -138,8 +138,8 @@ func newRate(count int, elapsed time.Duration) load.Sample {
 	return load.Sample{Seconds: elapsed.Seconds(), PerSecond: float64(count) / elapsed.Seconds()}
 }
 
-// drainer returns a function for backlog.drain, which calls Drain by RPC in n, a process that runs
-// a worker.
+// drainer returns a function for backlog.drain. That function calls the RPC method Drain of n,
+// which must be a process that runs a worker.
 func (n *node) drainer(ctx context.Context) func(load.Drain) (time.Duration, error) {
 	return func(d load.Drain) (elapsed time.Duration, err error) {
 		err = n.call(ctx, "Drain", d, &elapsed)

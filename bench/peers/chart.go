@@ -24,7 +24,7 @@ func (c comparison) peer() string {
 // drawChart returns an SVG image with a bar for each row that compares throughput with a peer.
 func drawChart(all []comparison) []byte {
 	const (
-		width, left, right = 760, 250, 190 // the bars lie between the margins
+		width, left, right = 760, 250, 190 // left and right are the margins beside the bars
 		top, step, bar     = 64, 28, 16
 		ink, grid, fill    = "#1f2328", "#d8dee4", "#4c8ed9"
 	)

@@ -25,7 +25,7 @@ type cluster struct {
 	dir     string
 	timeout time.Duration // how long await waits
 	nodes   []*node       // after findLeader, the leader is the first
-	worker  *node         // the program of package worker, or queues.py; it may be nil
+	worker  *node         // the worker program (package worker or queues.py), or nil
 	region  *zones.Region // nil unless the nodes are in simulated zones
 
 	wrapper     []string // a prefix for each node's command line

@@ -86,8 +86,9 @@ func (c *comparer) side(binary string, secure bool) func(context.Context, *trial
 	}
 }
 
-// connect spreads the connections over the nodes, beginning with the leader. Otherwise a single
-// connection could reach the leader in one cluster and a follower in the other.
+// connect returns the calls of a workload, with their connections spread over the nodes. It begins
+// with the leader. Otherwise a workload with one connection could reach the leader in cluster A and
+// a follower in cluster B.
 func (c *comparer) connect(ctx context.Context, s *drystoneServer, workload string) (
 	calls []load.Call, _ error,
 ) {

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// contest is one series of drystone together with the baselines of all its rows. These series
-// alternate in benchmark turns.
+// contest is a set of series that alternate in benchmark turns: one series of drystone, and the
+// baselines of all the rows that report on that series.
 type contest struct {
 	series []series // drystone's is the first
 	long   bool     // see row.long
@@ -16,8 +16,8 @@ type contest struct {
 // longFactor multiplies the duration of a long contest.
 const longFactor = 3
 
-// contests returns a contest for each workload of the contender e that a wanted row measures as
-// drystone's series.
+// contests returns the contests in which the contender e is drystone's side. There is one for each
+// workload of e whose series is wanted and appears as row.ours in a row.
 func (r *round) contests(e experiment) (all []contest) {
 	for _, workload := range e.workloads {
 		var c contest
@@ -48,8 +48,8 @@ func (r *round) runContests(ctx context.Context, contests []contest) {
 		needed = append(needed, c.series...)
 	}
 	trials := r.startContenders(ctx, needed)
-	// Each round begins with a different contest. Otherwise a node's snapshot would always happen
-	// during the same contest.
+	// Rotate the order of the contests from round to round. Otherwise a node would save its snapshot
+	// during the same contest in every round.
 	first := (r.number - 1) % len(contests)
 	for _, c := range slices.Concat(contests[first:], contests[:first]) {
 		r.attempt(ctx, string(c.series[0]), func() error { return r.runContest(ctx, c, trials) })

@@ -16,7 +16,8 @@ import (
 // that is added, so the backlog stays constant.
 type countedLoad struct {
 	backlog, warmUp, jobs int
-	// packet is the number of scripts that BullMQ sends at a time; with 0, it depends on timing.
+	// packet is the number of script calls that BullMQ sends in one network write. If it is 0, BullMQ
+	// sends them as usual, and their number depends on timing.
 	packet int
 	// endPhase is called after each phase, while the load pauses.
 	endPhase func() error
@@ -35,7 +36,7 @@ func (l countedLoad) runBullMQ(ctx context.Context, c *cluster, address string) 
 	for lines := bufio.NewScanner(p.stdout); lines.Scan(); fmt.Fprintln(p.stdin) {
 		if err := l.endPhase(); err != nil {
 			cancel()
-			_ = p.wait() // it was killed
+			_ = p.wait() // cancel has killed the process
 			return err
 		}
 	}

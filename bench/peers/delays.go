@@ -17,8 +17,8 @@ import (
 // of a lease, may be held up while many delayed items fall due together.
 const maxLateMs = 50
 
-// delaysTogether pushes delayed items that all fall due at the same time. Its limit is 15 for the
-// reason given at keysTogether.
+// delaysTogether pushes delayed items that all fall due at the same time. Ten times as many items
+// may cost 15 times the CPU time, as for keysTogether.
 var delaysTogether = expiry{
 	name: "delays", limit: 15, perRequest: 1000, connections: 4, fillTime: 8 * time.Microsecond,
 	delayed: true,
@@ -83,8 +83,8 @@ func addLateness(p *plan) {
 }
 
 // measureLateness measures how late delayed items are delivered. Callers at all nodes each push a
-// delayed item to a stack of their own, and wait for it with a blocking pop. The delay counts from
-// before the push, so the lateness includes the latency of both requests.
+// delayed item to a stack of their own, and wait for it with a blocking pop. A caller computes the
+// due time before it sends the push, so the lateness includes the latency of both requests.
 func measureLateness(ctx context.Context, t *trial) error {
 	const callers, minDelayMs, maxDelayMs = 30, 20, 100
 	s := &drystoneServer{cluster: t.cluster}

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// These are the paths that writeDocs updates. In a page, it generates the text of each block from
-// <!-- NAME --> to <!-- /NAME -->.
+// These are the paths that writeDocs updates. In a page, writeDocs replaces the text between the
+// markers <!-- NAME --> and <!-- /NAME -->, which is called a block.
 const (
 	performancePage = "docs/reference/performance.md"
 	benchPage       = "bench/README.md"
@@ -56,7 +56,8 @@ func writeDocs(root string, paths []string) error {
 	}
 	groups := map[string][]comparison{}
 	for _, row := range rows {
-		// The drains in zones have no peer, and serve only to compare two builds.
+		// Leave out the backlog drains in simulated zones. They have no peer, and serve only to compare
+		// two builds of drystone.
 		if c, found := byName[row.name]; found && !row.isZoneDrain() {
 			groups[row.group] = append(groups[row.group], c)
 		}
@@ -136,8 +137,9 @@ func (t table) markdown() string {
 	return strings.Join(slices.Insert(lines, 1, strings.Repeat("|---", len(t[0]))+"|"), "\n")
 }
 
-// formatRatios returns a Markdown table of the comparisons. A figure of drystone that several rows
-// share appears once, and the other rows' baselines follow in the lines below it.
+// formatRatios returns a Markdown table of the comparisons. If several rows compare the same figure
+// of drystone with different baselines, only the first line shows that figure. The other baselines
+// follow directly below it.
 func formatRatios(all []comparison) string {
 	t := table{{"", "drystone", "baseline", "which is", "ratio"}}
 	for i, c := range all {
@@ -208,12 +210,13 @@ var headlines = []struct{ row, title, peer string }{
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
 	{"transactions/1", "the same, enqueued in SQL transactions", "River"},
 	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
-	// At the higher rates, etcd waits for the cores that all nodes share, which would flatter us.
+	// Use the low rate. At higher rates etcd is short of CPU, because all nodes share this machine's
+	// cores, and the ratio would flatter drystone.
 	{"zones/put/all/300", "median write latency, three simulated zones", "etcd"},
-	{"log/256", "writes in process, 256 callers", ""}, // the fastest library
+	{"log/256", "writes in process, 256 callers", ""}, // the peer is the fastest library
 }
 
-// syncTime matches the README's sentence on the disk.
+// syncTime matches the README's sentence that states how long a disk sync took.
 var syncTime = regexp.MustCompile(`(A sync took )[\d.,]+( ms)`)
 
 // writeHeadlines updates the README's table, and its sentence about the time of a sync. A headline

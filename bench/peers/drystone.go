@@ -29,9 +29,9 @@ type drystoneServer struct {
 	*cluster
 	credentials httpclient.Credentials
 	binary      string // the binary to run; "" for options.drystone
-	controlled  bool   // the nodes run this program's binary, and answer RPCs
+	controlled  bool   // the nodes run in storeMode, and so answer RPCs
 	resp        bool   // the nodes serve the Redis protocol too
-	keyed       bool   // each request without the Go client has an idempotency key
+	keyed       bool   // requests that bypass the Go client get idempotency keys
 
 	// proxies has the addresses, in the order of node IDs, of the proxies through which the nodes
 	// reach each other. It is nil if they connect directly.
@@ -95,7 +95,7 @@ func (s *drystoneServer) serve(ctx context.Context, flags ...string) error {
 			command = append(command, "--resp", n.RESP)
 		}
 		if s.region != nil {
-			command = append(command, "--insecure-bind") // only the other zones can reach the address
+			command = append(command, "--insecure-bind") // only other zones can reach the peer address
 		}
 		return command
 	}, func(n *node) bool { return s.leads(ctx, n) })
@@ -154,9 +154,9 @@ func (s *drystoneServer) warm(ctx context.Context) error {
 
 func (s *drystoneServer) settle(ctx context.Context) error { return awaitSpares(ctx, s.cluster) }
 
-// hastenSpares restarts a new cluster of drystone, so that its nodes preallocate their spare log
-// segments sooner. After its first start a node waits seconds before it does so, which would be a
-// large part of a round. After a restart it does not wait.
+// hastenSpares restarts a new cluster of drystone, so that each node preallocates its next log
+// segment (the spare) sooner. After its first start a node delays that work by seconds, which would
+// be a large part of a round. After a restart there is no such delay.
 func hastenSpares(ctx context.Context, c *cluster, leads func(*node) bool) error {
 	for _, step := range []func(*node) error{(*node).kill, (*node).start} {
 		for _, n := range c.nodes {
@@ -262,7 +262,8 @@ func (s *drystoneServer) connectBare(
 	return calls, err
 }
 
-// prepare opens a connection for each caller, and returns a call on it for each of the requests.
+// prepare opens a connection for each caller. In the result, element [i][j] is a call that sends
+// requests[j] on the connection of caller i.
 func (s *drystoneServer) prepare(
 	ctx context.Context, to *node, callers int, requests ...request,
 ) ([][]load.Call, error) {

@@ -71,8 +71,8 @@ func (s etcdServer) leads(ctx context.Context, n *node) bool {
 	return err == nil && status.Leader == status.Header.MemberId
 }
 
-// warm fills the keys. It first opens the connections to the followers too, which the failover
-// workload uses.
+// warm writes every key. Before that it sends a read to each node, so that the failover workload
+// finds open connections to the followers.
 func (s etcdServer) warm(ctx context.Context) error {
 	for _, clients := range s.clients {
 		if _, err := clients[0].Get(ctx, "any"); err != nil {
@@ -110,7 +110,8 @@ func (s etcdServer) connect(_ context.Context, to *node, operation string, calle
 	return calls, nil
 }
 
-// keyNames are formatted once, so that the callers do not pay for it.
+// keyNames has the name of each key. The names are formatted in advance, so that formatting is not
+// measured.
 var keyNames = func() (keys [load.Keys]string) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("%08d", i)

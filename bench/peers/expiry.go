@@ -17,19 +17,19 @@ import (
 // expiry describes how to fill a node with entries that expire: keys, leases or delayed items.
 type expiry struct {
 	name        string
-	limit       float64 // the maximum growth of CPU time for ten times the entries
+	limit       float64 // ten times the entries may cost this many times the CPU time
 	perRequest  int
 	connections int
 	fillTime    time.Duration // time allowed to create one entry; run adapts it to the machine
-	interval    time.Duration // between two deadlines
+	interval    time.Duration // the time between the deadlines of consecutive entries
 	queued      bool          // each entry needs an item in the stack "stack"
-	delayed     bool          // the entries are delayed items of that stack
+	delayed     bool          // the entries are delayed items of the stack "stack"
 	request     func(from, to int, ttl time.Duration) (route, body string)
 }
 
-// keysTogether puts keys that all expire at the same time. Their removal takes n log n time, which
-// is 12 times as long for a million keys as for 100,000. The limit adds a quarter to that for the
-// noise of a measurement.
+// keysTogether puts keys that all expire at the same time. Removing n keys takes O(n log n) time,
+// so a million keys take 12 times as long as 100,000. The limit of 15 allows a quarter more for
+// noise.
 var keysTogether = expiry{
 	name: "keys", limit: 15, perRequest: 125, connections: 8, fillTime: 15 * time.Microsecond,
 	request: func(from, to int, ttl time.Duration) (route, body string) {
@@ -42,8 +42,9 @@ var keysTogether = expiry{
 	},
 }
 
-// leasesInTurn reserves all items of one queue, with leases that expire one after another. The
-// oldest lease ends first, so each item goes back behind all the items that returned before it.
+// leasesInTurn reserves all items of one queue, with leases that expire one after another, oldest
+// first. When a lease expires, its item returns to the queue behind all the items that have already
+// returned.
 var leasesInTurn = expiry{
 	name: "leases", limit: 12, perRequest: 1, connections: 128, fillTime: 120 * time.Microsecond,
 	interval: 50 * time.Microsecond, queued: true,
@@ -53,7 +54,7 @@ var leasesInTurn = expiry{
 	},
 }
 
-// addTo adds to p the experiments and rows for two sizes: usual entries, and ten times as many.
+// addTo adds to p the experiments and rows for two numbers of entries: usual, and 10*usual.
 func (e *expiry) addTo(p *plan, usual int) {
 	allCPU := metric{" ms", true, func(s load.Sample) float64 {
 		return s.CPU * s.PerSecond * s.Seconds / 1000
@@ -84,10 +85,12 @@ func (e *expiry) addTo(p *plan, usual int) {
 
 var errLate = errors.New("the first key or lease expired before all of them were created")
 
-// measure lets count entries expire, runs times on one node, and stores the mean. The smaller size
-// has more runs, so that both sizes remove the same number of entries in total. A single small run
-// would be cheaper per entry, because it would neither fill the watch history nor start the garbage
-// collector.
+// measure fills one node with count entries and lets them expire. It repeats that for the given
+// number of runs, and stores the mean CPU time and duration, and the worst latencies.
+//
+// The smaller count gets more runs, so that both counts remove the same number of entries in total.
+// A single small run would be cheaper per entry, because it would neither fill the watch history
+// nor start the garbage collector.
 //
 // The deadlines are chosen before the node is filled, so a run that fills too slowly starts over.
 func (e *expiry) measure(ctx context.Context, t *trial, count, runs int) error {
@@ -164,7 +167,9 @@ func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) 
 	const margin = 200 * time.Millisecond // time for the last replies, and for watchMarker's put
 	var mu sync.Mutex
 	last := first
-	call := func(_ context.Context, part int) error { // a late caller does not cancel the others
+	// The call ignores its own context, so that errLate in one caller does not cancel the requests of
+	// the others.
+	call := func(_ context.Context, part int) error {
 		if time.Until(first) < margin {
 			return errLate
 		}
@@ -185,8 +190,9 @@ func (e *expiry) fill(ctx context.Context, n *node, count int, first time.Time) 
 }
 
 // watch returns a channel that receives a value when all entries have expired. For keys and leases
-// it uses watchMarker. The marker key could expire before the delayed items are released, so for
-// those it runs probeLeases, and stores the result in lateMs before it sends on the channel.
+// it uses watchMarker. That does not work for delayed items, because the marker key could expire
+// before they are all released. For delayed items it runs probeLeases instead, and stores the
+// result in lateMs before it sends on the channel.
 func (e *expiry) watch(ctx context.Context, n *node, first, last time.Time, lateMs *float64) (
 	<-chan error, error,
 ) {
@@ -212,7 +218,7 @@ func watchMarker(ctx context.Context, n *node, last time.Time) (<-chan error, er
 		return nil, err
 	}
 	done := make(chan error, 1)
-	go func() { // ends with the node
+	go func() { // ends at the marker's expiry, or when the stream closes
 		defer events.Close()
 		for lines := bufio.NewScanner(events); lines.Scan(); {
 			if lines.Text() == "event: expire" {
@@ -222,6 +228,7 @@ func watchMarker(ctx context.Context, n *node, last time.Time) (<-chan error, er
 		}
 		done <- errWatchClosed
 	}()
-	ttl := max(time.Until(last).Milliseconds(), 0) + 2 // log time is rounded to ms
+	// The TTL has 2 ms to spare, because the log's clock is rounded to milliseconds.
+	ttl := max(time.Until(last).Milliseconds(), 0) + 2
 	return done, n.write(ctx, fmt.Sprintf("PUT /v1/kv/marker?ttl=%dms", ttl), smallValue)
 }

@@ -43,11 +43,12 @@ func measureFar(ctx context.Context, t *trial) error {
 		link.Impose(proxy.Faults{Latency: roundTrip / 2})
 		s.proxies = append(s.proxies, link.Address())
 	}
-	// The timeouts are those that docs/operate/monitoring.md recommends for this distance.
+	// docs/operate/monitoring.md recommends these timeouts for a round trip of this length.
 	if err := s.serve(ctx, "--election", "1s", "--heartbeat", "160ms"); err != nil {
 		return err
 	}
-	// It would take seconds to write every key at this distance, so all callers use key 0.
+	// With this round trip it would take seconds to fill all keys. So write only key 0, which all
+	// callers then use.
 	first, err := s.connect(ctx, t.nodes[0], "put", 1)
 	if err != nil {
 		return err

@@ -69,7 +69,8 @@ func underCallgrind(run func(context.Context, *trial) error) func(context.Contex
 	}
 }
 
-// vgdbFlag returns the flag that puts the pipes that control callgrind in the trial's directory.
+// vgdbFlag returns the flag that puts the named pipes of vgdb in the trial's directory. vgdb is the
+// tool that sends commands to callgrind.
 func vgdbFlag(t *trial) string { return "--vgdb-prefix=" + filepath.Join(t.dir, "vgdb") }
 
 func countInstructions(jobs, packet int, profileDir string) redisLoad {
@@ -79,8 +80,8 @@ func countInstructions(jobs, packet int, profileDir string) redisLoad {
 			return err
 		}
 		var ends []time.Time
-		// With a backlog the worker never blocks, so each job executes two scripts, however slow the
-		// server is.
+		// The backlog keeps the queue from running empty, so the worker never waits for a job. Each job
+		// then costs two script calls, however slow the server is.
 		l := countedLoad{backlog: 2 * scriptCallers, warmUp: jobs, jobs: jobs, packet: packet}
 		l.endPhase = func() error {
 			command := []string{"status", "instrumentation on", "dump"}[len(ends)]

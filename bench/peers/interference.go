@@ -20,8 +20,9 @@ import (
 // node without watchers.
 const maxWatcherRatio = 1.5
 
-// interferenceMode measures what mass expiry and unrelated watchers cost a node, at the usual size
-// and at ten times that.
+// interferenceMode measures what it costs a node when many entries expire, and when many clients
+// watch keys that are not written. It measures the numbers that the flags give, and ten times those
+// numbers.
 func interferenceMode(o *options) func(context.Context) error {
 	o.rounds, o.duration = 3, time.Second
 	o.command = "make interference INTERFERENCE"
@@ -126,7 +127,7 @@ func serveWatchers(ctx context.Context, c *cluster, count int, fail func(error))
 		if err != nil {
 			return err
 		}
-		go func() { // ends with the node
+		go func() { // ends when the node closes the stream
 			defer events.Close()
 			_, err := io.Copy(io.Discard, events)
 			fail(errors.Join(errWatchClosed, err))

@@ -14,13 +14,14 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// groupsGroup is the row group that measures job groups, and groupsSystem is its experiment.
+// groupsGroup names the rows that measure job groups. groupsSystem names their main experiment.
 const groupsGroup, groupsSystem = "groups", "drystone-groups"
 
 const (
 	plainDrain = "drain/100/0ms"
 
-	// The number in these workloads is the size of the large customer's backlog (see customers).
+	// These workloads measure how long a job waits behind the backlog of another job group (see
+	// customers). The number is the size of that backlog.
 	shortWait, longWait = "wait/10000", "wait/100000"
 
 	// With these values the worker finishes at most 2,000 jobs a second, so most of the backlog

@@ -35,8 +35,8 @@ type jobQueue struct {
 	work func(ctx context.Context, handle func(job []byte)) error
 }
 
-// openQueue creates a queue for callers producers and the same number of workers. The queue's
-// connections close when ctx ends.
+// openQueue creates a queue. callers is both the number of its producers and the number of its
+// workers. The queue's connections close when ctx ends.
 type openQueue func(ctx context.Context, name string, callers int) (jobQueue, error)
 
 // offerJobs sets t.open, so that each workload runs on a new queue that open creates.

@@ -34,7 +34,7 @@ type large struct {
 	server *drystoneServer
 }
 
-// onLarge returns an experiment that starts the cluster and then calls run.
+// onLarge returns a function for experiment.run, which starts drystone's nodes and then calls run.
 func onLarge(run func(large, context.Context) error) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) error {
 		l := large{t, &drystoneServer{cluster: t.cluster}}
@@ -251,8 +251,9 @@ func (l large) fillStack(ctx context.Context, count int, item []byte) error {
 	})
 }
 
-// fillNames writes value to count numbered keys or stacks, in transactions. step is the operation,
-// such as "put", and object is the field that has the name, such as "key".
+// fillNames writes value to count keys or stacks, whose names are numbers. It uses transactions.
+// step is the operation of each transaction step, such as "put". object is the JSON field that
+// takes the name, such as "key".
 func (l large) fillNames(ctx context.Context, step, object string, count int, value []byte) error {
 	return l.fill(ctx, count, 128, func(ctx context.Context, c *client.Client, from, to int) error {
 		var txn client.Txn
@@ -265,8 +266,8 @@ func (l large) fillNames(ctx context.Context, step, object string, count int, va
 	})
 }
 
-// fill splits the numbers below count into ranges, and calls write concurrently for the ranges. The
-// parameter each is the maximum size of a range.
+// fill splits the numbers from 0 to count-1 into ranges, and calls write concurrently for the
+// ranges. The parameter each is the maximum size of a range.
 func (l large) fill(
 	ctx context.Context, count, each int,
 	write func(ctx context.Context, c *client.Client, from, to int) error,

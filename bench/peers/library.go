@@ -45,8 +45,8 @@ type libraryName string
 
 const drystoneLog libraryName = "drystone"
 
-// start starts a cluster of the library, and sets t.open. A workload is either idle, or names an
-// operation of library.Workload.
+// start starts a cluster of the library, and sets t.open. A workload is either "idle", or has the
+// form OPERATION/IN-FLIGHT, such as write/64 (see library.Workload).
 func (name libraryName) start(ctx context.Context, t *trial) error {
 	leads := func(n *node) (leads bool) {
 		return n.call(ctx, "Leads", struct{}{}, &leads) == nil && leads

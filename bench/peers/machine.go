@@ -47,8 +47,9 @@ func describeMachine(ctx context.Context, dataDir string) (m machine, err error)
 	return m, err
 }
 
-// measureBusy returns the share of the CPU that is in use. It tries a few times while the share
-// exceeds maxBusy, because the build before the run leaves the kernel some work.
+// measureBusy returns the share of the CPU that is in use. If the share exceeds maxBusy, it
+// measures again, up to four times in all, because the kernel may still be busy after the build
+// that precedes the run.
 func measureBusy(ctx context.Context) (share float64) {
 	for range 4 {
 		idleBefore, totalBefore := readCPUTicks()
@@ -61,8 +62,8 @@ func measureBusy(ctx context.Context) (share float64) {
 	return share
 }
 
-// findInFile returns the concatenated submatches of the first match of pattern in a file. If there
-// is no match, it returns the argument otherwise.
+// findInFile returns the concatenated submatches of the first match of pattern in a file. The
+// parameter otherwise is the result if there is no match.
 func findInFile(path, pattern, otherwise string) string {
 	text, _ := os.ReadFile(path) // only Linux has these files
 	if match := regexp.MustCompile(pattern).FindStringSubmatch(string(text)); match != nil {

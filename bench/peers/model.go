@@ -16,9 +16,9 @@ func sizeSeries(nodes, connections int) series {
 // model predicts the latency and throughput of a cluster whose nodes each have a machine of their
 // own. bench/README.md explains it.
 type model struct {
-	leaderCPU   line    // µs for each write under load, by the number of followers
-	software    line    // ms of a lone write without its sync, by the number of followers
-	followerCPU float64 // µs for each write under load
+	leaderCPU   line    // µs of CPU per write under load, as a function of the follower count
+	software    line    // ms of a lone write minus its sync, as a function of the follower count
+	followerCPU float64 // µs of one follower's CPU per write under load
 	bytes       float64 // the bytes sent to one follower for each write
 }
 
@@ -31,8 +31,9 @@ func (l line) String() string {
 	return fmt.Sprintf("(%s + %s × followers)", formatNumber(l.base), formatNumber(l.slope))
 }
 
-// fitLine returns the line with the least squared relative error: a measurement's noise grows with
-// its value. A follower never saves work, so the slope is not negative.
+// fitLine fits a line to the points by least squares. It minimizes the relative errors, because a
+// measurement's noise grows with its value. It clamps a negative slope to 0, because xs counts
+// followers, and another follower cannot make a write cheaper.
 func fitLine(xs, ys []float64) line {
 	var weights, meanX, meanY, covariance, variance float64
 	weight := func(i int) float64 { return 1 / (ys[i] * ys[i]) }
@@ -82,25 +83,25 @@ const (
 	assumedSyncMs = 0.5
 )
 
-// These are the limits of package replica.
+// These constants copy the limits with which package replica pipelines entries.
 const (
 	maxEntryBytes = 4 << 20 // with this many bytes in flight, a leader proposes no further entry
 	minSpacingMs  = 4
 	maxWindow     = 8
 )
 
-// placement is an assumed network.
+// placement describes the network of a hypothetical cluster, for which the model predicts figures.
 type placement struct {
 	name        string
 	roundTripMs float64 // from the leader to its nearest majority
-	gigabits    float64 // the leader's outgoing bandwidth, per second
+	gigabits    float64 // the leader's outgoing bandwidth in Gbit/s
 }
 
 var placements = []placement{
 	{"one rack", 0.1, 10}, {"three zones", 1, 5}, {"three continents", 100, 1},
 }
 
-// window returns the number of entries in flight.
+// window returns the number of entries that a leader at full load has in flight on this network.
 func (p placement) window() float64 {
 	return min(max(math.Floor(p.roundTripMs/minSpacingMs), 1), maxWindow)
 }
@@ -123,16 +124,17 @@ func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string)
 	return slices.Min(rates), names[slices.Index(rates, slices.Min(rates))]
 }
 
-// throughput returns the writes per second of callers in a closed loop. Each write waits until the
-// leader may propose its entry, then until that entry is committed, and also for the work on the
-// writes of all other callers.
+// throughput returns the writes per second that callers in a closed loop reach. A write's latency
+// has three parts: the wait until the leader may propose another entry, the commit of that entry,
+// and the time to process one write of every caller.
 func (m model) throughput(p placement, nodes, callers int) float64 {
 	ceiling, _ := m.ceiling(p, nodes)
 	waitMs := (1 + 1/p.window()) * m.roundMs(p, nodes)
 	return float64(callers) / (waitMs/1000 + float64(callers)/ceiling)
 }
 
-// fitTable returns a table of the measurements beside the model's values for them.
+// fitTable returns a table that shows, for each cluster size, the measured figures and the model's
+// fitted values.
 func (m model) fitTable(r *results) table {
 	t := table{{"nodes", "lone push, p50", "fitted", "throughput, relative to one node",
 		"leader's CPU per push", "fitted"}}

@@ -35,7 +35,7 @@ func measureNATS(ctx context.Context, t *trial) error {
 	}
 	var admin jetstream.JetStream
 	if err := t.start(ctx, func(n *node) []string { return []string{t.nats, "-c", n.Dir + ".conf"} },
-		func(n *node) bool { // each stream elects its own leader later
+		func(n *node) bool { // any node that answers will do; each stream elects its own leader later
 			var err error
 			admin, err = dialNATS(ctx, n)
 			return err == nil
@@ -125,7 +125,8 @@ func workNATS(
 	if err != nil {
 		return err
 	}
-	jobs := make(chan jetstream.Msg, workers) // there are as many producers, with one job each
+	// The buffer has room for one job of each producer. There are as many producers as workers.
+	jobs := make(chan jetstream.Msg, workers)
 	subscription, err := consumer.Consume(func(job jetstream.Msg) { jobs <- job })
 	if err != nil {
 		return err

@@ -23,7 +23,8 @@ import (
 // pythonGroup is the row group that compares our Python package with Celery and RQ.
 const pythonGroup = "python"
 
-// pythonWorkloads have the form of backlogWorkloads. Each worker slot is a process.
+// pythonWorkloads have the form drain/SLOTS/TIME, like backlogWorkloads. Each worker slot is a
+// process.
 var pythonWorkloads = []string{"drain/1/0ms", "drain/4/0ms"}
 
 var requestsPerJob = metric{"", true, func(s load.Sample) float64 { return s.Requests }}
@@ -56,7 +57,7 @@ func pythonRows() []row {
 // pythonQueue is the queue of a Python library on running servers.
 type pythonQueue struct {
 	*trial
-	library   string // its name in queues.py
+	library   string // the library's name in queues.py
 	addresses string
 	// countRequests returns the number of requests that the servers have received so far.
 	countRequests func() (float64, error)
@@ -158,7 +159,8 @@ func (q *pythonQueue) startWorkers(processes int) error {
 	if err != nil {
 		return err
 	}
-	// The cluster kills the program when it closes, and the program's children die with it.
+	// The command needs no context, because cluster.close kills the worker program, and the program's
+	// children die with it.
 	command, err := q.newCommand(context.Background(), "work", processes)
 	if err != nil {
 		return err
@@ -235,7 +237,8 @@ func (q *pythonQueue) awaitRuns(ctx context.Context) error {
 
 var (
 	nodeRequests = regexp.MustCompile(`(?m)^drystone_requests_total\{.*\} (\S+)`)
-	// Redis reads a pipeline of commands at once, so a read is one request of a client.
+	// redisReads matches Redis's count of socket reads, which stands in for the number of requests:
+	// Redis receives a whole pipeline of commands with one read.
 	redisReads = regexp.MustCompile(`(?m)^total_reads_processed:(\d+)`)
 )
 

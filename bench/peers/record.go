@@ -86,14 +86,15 @@ func (r recorder) record(
 	return l.Write(path)
 }
 
-// readLog reads the log of a stopped node. ends has the last index of each phase of the load. The
-// first phase becomes a snapshot, which loads much faster than its entries.
+// readLog reads the log of a stopped node. ends has the last log index of each of countedLoad's
+// three phases. The entries of the first phase are replaced by a snapshot, which loads much faster.
 func readLog(path string, ends [3]uint64) (*recording.Log, error) {
 	dir, err := disk.Existing(path)
 	if err != nil {
 		return nil, err
 	}
-	// Unlike a node's start, Salvage also returns the entries before a snapshot.
+	// Use Salvage, because it also returns the entries that precede a snapshot. A node that starts
+	// does not load those entries.
 	found, err := wal.Salvage(dir)
 	if err != nil {
 		return nil, err

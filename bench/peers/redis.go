@@ -18,8 +18,8 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
 
-// redisWorkloads have the form COMMAND/CONNECTIONS. The prefix p means that each connection sends
-// pipelines of 16 commands.
+// redisWorkloads have the form COMMAND/CONNECTIONS. A p before the command, as in pset, means that
+// each connection sends pipelines of 16 commands.
 var redisWorkloads = []string{
 	"set/50", "set/256", "pset/50", "get/256", redisMixed, "lpush/50", "lpush/256", "plpush/50",
 }
@@ -32,8 +32,8 @@ const redisMixed = "mixed/256"
 // for the next workload.
 type redisLoad func(ctx context.Context, t *trial, leader func() (string, error)) error
 
-// offerRedis returns the redisLoad of a contender. That redisLoad only sets t.open, which calls
-// open with the current leader's address.
+// offerRedis returns a redisLoad for a contender, which measures nothing itself. It sets t.open to
+// a function that finds the current leader, and calls open with that leader's address.
 func offerRedis(
 	open func(ctx context.Context, t *trial, address, workload string) (load.Turn, error),
 ) redisLoad {
@@ -108,9 +108,9 @@ func (measure redisLoad) onDrystone(ctx context.Context, t *trial) error {
 	})
 }
 
-// openRedisPort returns a load that runs redis-benchmark once for each benchmark turn, except for
-// redisMixed. redis-benchmark takes a count of requests and not a duration, so the count is
-// estimated from the rate of the previous turn.
+// openRedisPort returns the load of one of redisWorkloads. Unless the workload is redisMixed, the
+// load runs redis-benchmark once for each benchmark turn. redis-benchmark takes a count of requests
+// and not a duration, so the count is estimated from the rate of the previous turn.
 func openRedisPort(ctx context.Context, t *trial, address, workload string) (load.Turn, error) {
 	t.minTurn = 400 * time.Millisecond // redis-benchmark connects anew in each turn
 	if strings.HasPrefix(workload, "get/") || workload == redisMixed {
@@ -159,7 +159,7 @@ func benchmarkRedis(ctx context.Context, address, workload string, count int) (
 }
 
 func openRedisMixed(ctx context.Context, address string) (load.Turn, error) {
-	const key = "$16\r\nkey:%012d\r\n" // as redis-benchmark has written them
+	const key = "$16\r\nkey:%012d\r\n" // the format of redis-benchmark's keys
 	var gets, sets [load.Keys][]byte
 	for i := range load.Keys {
 		gets[i] = fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n"+key, i)

@@ -19,7 +19,7 @@ type results struct {
 	Rows     []string                 `json:"rows"`
 	Delays   int                      `json:"delays,omitempty"` // see plan.delays
 	Zones    zones.Delays             `json:"zones,omitzero"`
-	Samples  map[series][]load.Sample `json:"samples"` // by round; see series.beside
+	Samples  map[series][]load.Sample `json:"samples"` // one for each round; keys: nameSamples
 	Failures []string                 `json:"failures,omitempty"`
 
 	plan plan
@@ -81,7 +81,7 @@ type comparison struct {
 	ratio         ratio
 }
 
-// compare evaluates a row. ok is false if its series of drystone was not measured.
+// compare evaluates a row. ok is false if the run has no samples of drystone for that row.
 func (r *results) compare(row row) (c comparison, ok bool) {
 	values := r.values(row.ours, row.metric)
 	if len(values) == 0 {

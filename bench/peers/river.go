@@ -61,7 +61,8 @@ func (t *trial) startRiver(ctx context.Context, database, program *node) error {
 func (t *trial) stopAfter(ctx context.Context, program *node) {
 	t.clients.Go(func() {
 		<-ctx.Done()
-		_ = program.call(context.WithoutCancel(ctx), "Stop", struct{}{}, nil) // it may have ended
+		// The error is ignored, because the program may have ended already.
+		_ = program.call(context.WithoutCancel(ctx), "Stop", struct{}{}, nil)
 	})
 }
 
@@ -80,7 +81,7 @@ func (c *cluster) startPostgres(ctx context.Context, n *node) error {
 	if out, err := exec.CommandContext(ctx, initdb[0], initdb[1:]...).CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, out)
 	}
-	syscall.Sync() // or the kernel would write the new files during a measurement
+	syscall.Sync() // flush initdb's files now, and not during a measurement
 	host, port, _ := net.SplitHostPort(n.HTTP)
 	n.command = slices.Concat(asOwner,
 		[]string{filepath.Join(programs, "postgres"), "-D", n.Dir, "-h", host, "-p", port, "-k", ""})
@@ -101,8 +102,8 @@ func (o *options) findPostgres() (string, error) {
 }
 
 // makePostgresDir creates a data directory, and returns a command prefix that runs a program as the
-// directory's owner. PostgreSQL refuses to run as root, so if this process is root, it gives the
-// directory to the user nobody. Otherwise the prefix is empty.
+// directory's owner. PostgreSQL refuses to run as root. So if this process runs as root, the owner
+// is the user "nobody". For any other user the prefix is empty.
 func (c *cluster) makePostgresDir(dir string) (asOwner []string, _ error) {
 	if err := os.Mkdir(dir, 0o700); err != nil || os.Geteuid() != 0 {
 		return nil, err
@@ -111,7 +112,7 @@ func (c *cluster) makePostgresDir(dir string) (asOwner []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	uid, _ := strconv.Atoi(nobody.Uid) // it is a number on Linux
+	uid, _ := strconv.Atoi(nobody.Uid) // a user ID is numeric on Linux
 	asOwner = []string{
 		"setpriv", "--reuid", nobody.Uid, "--regid", nobody.Gid, "--clear-groups", "--pdeathsig", "QUIT",
 	}

@@ -17,9 +17,11 @@ import (
 type plan struct {
 	rows        []row
 	experiments []experiment // each runs alone, and measures its workloads itself
-	contenders  []experiment // each only starts its cluster and sets trial.open, for the contests
+	contenders  []experiment // each starts a cluster and sets trial.open; contests measure it
 	maxMargin   float64      // if not 0, a larger uncertainty of a ratio is reported as noise
-	delays      int          // the flag -delays of `make interference`, which determines its rows
+	// delays is the value of the flag -delays in `make interference`. It is saved with the results, so
+	// that formatDelays can rebuild the rows.
+	delays int
 }
 
 // addLimited adds a row with a limit, for the modes that check drystone against itself.
@@ -88,8 +90,8 @@ var contenders = append([]experiment{
 	{"floor", 3, libraryName("floor").start, []string{"write/64", "write/256", "write/1024"}},
 }, sizeExperiments()...)
 
-// experiments each run alone. They measure single events and long phases, which cannot be split
-// into benchmark turns.
+// experiments lists the experiments that run alone, outside any contest. They measure single events
+// and long phases, which cannot be split into benchmark turns.
 var experiments = []experiment{
 	{"drystone", 3, measureDrystone, []string{failover}},
 	{"etcd", 3, measureEtcd, []string{failover}},
@@ -123,9 +125,9 @@ func (s series) workload() string {
 	return workload
 }
 
-// beside returns the name under which the samples of s are stored when s is in a contest with ours.
-// A baseline may be in contests with several series of drystone, and both sides of a ratio must
-// come from the same contest.
+// beside returns the key in results.Samples for the samples that s yields in a contest with ours, a
+// series of drystone. The key includes ours, because a baseline may take part in several contests,
+// and both sides of a ratio must come from the same contest.
 func (s series) beside(ours series) series {
 	if s == ours {
 		return s
@@ -133,7 +135,7 @@ func (s series) beside(ours series) series {
 	return s + " beside " + ours
 }
 
-// String returns the name without the suffix that beside adds.
+// String returns the series' name, without the suffix " beside …" that the method beside adds.
 func (s series) String() string {
 	name, _, _ := strings.Cut(string(s), " beside ")
 	return name
@@ -205,7 +207,7 @@ type round struct {
 }
 
 // run runs the contests, and then the experiments that run alone. It saves the results after each
-// step. Every second round runs those experiments in reverse order, so that a drift of the
+// step. In every second round the order of the experiments is reversed, so that a drift of the
 // machine's speed favors none of them.
 func (r *round) run(ctx context.Context) error {
 	for _, e := range r.plan.contenders {

@@ -13,16 +13,17 @@ type row struct {
 	name, group, title string
 	metric             metric
 	ours               series
-	baselines          []series // the best one counts; with none, the row reports the metric itself
-	long               bool     // it runs for longer, to span snapshots or to narrow its interval
+	baselines          []series // the best is compared with ours; if empty, there is no ratio
+	long               bool     // measure longer, to span snapshots or to reduce the uncertainty
 	ofBuilds           bool     // the baseline is another build of drystone
-	ofWorstRound       bool     // it reports the highest figure of its rounds, not the median
+	ofWorstRound       bool     // report the highest figure of all rounds, not the median
 	limit              float64  // see checkLimit; 0 for none
 }
 
-// hasSameFigure reports whether two rows differ only in their baselines.
+// hasSameFigure reports whether two rows show the same metric of the same series of drystone.
 func (r row) hasSameFigure(other row) bool {
-	// Several metrics have the same unit, so also compare the values that they take from a probe.
+	// A metric's function cannot be compared, and several metrics share a unit. So apply both
+	// functions to a sample with distinct values, and compare the results.
 	probe := load.Sample{Seconds: 1, P50: 2, P99: 3, Max: 4, Late: 5}
 	return r.ours == other.ours && r.metric.unit == other.metric.unit &&
 		r.metric.of(probe) == other.metric.of(probe)
@@ -159,10 +160,10 @@ var libraryRows = slices.Concat(
 	},
 )
 
-// libraryPeers returns the baselines for an in-process workload. It includes hashicorp/raft with
-// its default settings only if the commands in flight fit into one of its batches. When proposals
-// stop, as at the end of a benchmark turn, that library sends only one batch of its backlog every
-// 75 ms.
+// libraryPeers returns the baselines for an in-process workload. It leaves out hashicorp/raft with
+// its default settings if the commands in flight exceed one of that library's batches. The reason
+// is that when proposals stop, as at the end of a benchmark turn, the library sends its remaining
+// commands at only one batch every 75 ms.
 func libraryPeers(workload series) []series {
 	const hashicorpBatch = 64
 	peers := []series{"dragonboat " + workload, "hashicorp-tuned " + workload}
@@ -200,7 +201,8 @@ func perCallers(pattern row, counts ...int) (all []row) {
 	return all
 }
 
-// sizeRows returns the rows for each cluster size. The model is fitted to their series.
+// sizeRows returns the rows for each cluster size. fitModel fits the throughput model to their
+// samples.
 func sizeRows() (all []row) {
 	for _, nodes := range clusterSizes {
 		name, title := fmt.Sprint("nodes/", nodes), fmt.Sprint("a cluster of ", nodes)

@@ -24,8 +24,8 @@ func scaleMode(o *options) func(context.Context) error {
 	size := flag.Uint("size", 100, "size of each value in bytes")
 	setUsage("make scale VALUES=COUNT,...", nil)
 	return func(ctx context.Context) error {
-		// If GOGC is set, a node allocates no heap ballast. The ballast would be counted as memory of the
-		// values.
+		// Set GOGC, so that the node allocates no heap ballast (an unused allocation that makes garbage
+		// collections rarer). The ballast would be counted as memory of the stored values.
 		if err := os.Setenv("GOGC", "100"); err != nil {
 			return err
 		}
@@ -59,10 +59,11 @@ func scalePlan(values []int, size int) (p plan) {
 	return p
 }
 
-// measureScale starts the node three times: first without snapshots, then so that it saves a
-// snapshot while clients write, and finally from that snapshot.
+// measureScale measures a node that stores count values. It starts the node three times: with
+// snapshots turned off, to fill it and measure writes; with a snapshot due soon, to measure writes
+// during that snapshot; and from that snapshot, to measure the restart.
 func (l large) measureScale(ctx context.Context, kind string, count int, item []byte) error {
-	const never, soon = 1 << 50, 200 // entries until a snapshot
+	const never, soon = 1 << 50, 200 // numbers of log entries until the next snapshot
 	n := l.nodes[0]
 	l.timeout = 15 * time.Minute
 	var empty, full float64

@@ -24,8 +24,9 @@ import (
 // scriptsGroup is the row group of the job libraries for Redis, which do their work in Lua scripts.
 const scriptsGroup = "scripts"
 
-// scriptWorkloads have the form LIBRARY/WORKERS. A worker of asynq fetches one job at a time, so a
-// single worker measures the latency of a write, and several workers measure the throughput.
+// scriptWorkloads have the form LIBRARY/WORKERS. A worker of asynq fetches one job at a time, and
+// each fetch is a write. So the rate of one worker shows the latency of a write, and the rate of
+// several workers shows the throughput.
 var scriptWorkloads = []string{"bullmq/1", "asynq/1", "asynq/8"}
 
 // scriptCallers is the number of producers, and the concurrency of all workers together.
@@ -47,8 +48,9 @@ func openScripts(ctx context.Context, t *trial, address, workload string) (load.
 	if library == "bullmq" {
 		return openBullMQ(ctx, t, address)
 	}
-	// The workers poll an empty queue, which would load the machine during the benchmark turns of
-	// other systems. So gate is locked between this system's turns, which blocks their scripts.
+	// asynq's workers poll even an empty queue, which would load the machine during the benchmark
+	// turns of other systems. So gate is locked between this system's turns, which blocks the workers'
+	// polls.
 	var gate sync.RWMutex
 	turn, err := openAsynq(ctx, t.cluster, address, workers, &gate).start(ctx, t, scriptCallers)
 	resume := func() {}
@@ -67,7 +69,7 @@ type asynqConnection struct {
 	asynq.RedisClientOpt
 	plainHook
 	gate  *sync.RWMutex
-	waits bool // it sends waitCommands
+	waits bool // send waitCommands after each script
 }
 
 func (c asynqConnection) MakeRedisClient() any {
@@ -81,8 +83,8 @@ func (c asynqConnection) MakeRedisClient() any {
 
 func (c asynqConnection) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, command redis.Cmder) error {
-		// Only scripts take the lock. A new connection's handshake runs within the hook of a script,
-		// which already holds the lock.
+		// Only scripts take the lock. If a script needs a new connection, the commands of the handshake
+		// pass through this hook while the script holds the lock, and must not take it again.
 		if isScript(command) {
 			c.gate.RLock()
 			defer c.gate.RUnlock()
@@ -93,7 +95,8 @@ func (c asynqConnection) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 
 func isScript(command redis.Cmder) bool { return strings.HasPrefix(command.Name(), "eval") }
 
-// plainHook has the methods of a redis.Hook that leaves dialing and pipelines as they are.
+// plainHook is embedded in a redis.Hook. It supplies the hooks for dialing and pipelines, which
+// change nothing.
 type plainHook struct{}
 
 func (plainHook) DialHook(next redis.DialHook) redis.DialHook { return next }

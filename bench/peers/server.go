@@ -14,9 +14,10 @@ import (
 // server is a running cluster that clients reach over the network. To add a peer, implement this
 // interface, add an entry to contenders, and add rows that name that entry.
 type server interface {
-	// connect returns one call for each of callers, which sends the operation to the node to. Every
-	// server has the operations "put", "get" and "mixed". The connections close when ctx ends. In the
-	// zones, only "put" and "get" are used, and each call must be safe for concurrent use.
+	// connect returns as many calls as there are callers. Each call sends the operation to the given
+	// node. Every server has the operations "put", "get" and "mixed". The connections close when ctx
+	// ends. In simulated zones, only "put" and "get" are used, and each call must be safe for
+	// concurrent use.
 	connect(ctx context.Context, to *node, operation string, callers int) ([]load.Call, error)
 	// warm writes every key, and waits until the nodes have finished the background work that follows
 	// their start.
@@ -42,7 +43,7 @@ func mix(caller int, read, write load.Call) load.Call {
 
 func splitWorkload(workload string) (operation string, callers int) {
 	operation, number, _ := strings.Cut(workload, "/")
-	callers, _ = strconv.Atoi(number) // workloads are constants
+	callers, _ = strconv.Atoi(number) // the workload names are valid constants
 	return operation, callers
 }
 
@@ -76,9 +77,10 @@ func measureServer(ctx context.Context, t *trial, s server) error {
 	return nil
 }
 
-// warmUp calls fill, which fills a new cluster's state and grows its heaps. It calls settle both
-// before and after: drystone's first log segment is small, so the fill uses up the first spare
-// segment.
+// warmUp calls settle, fill, and settle again. fill fills a new cluster's state and grows its
+// heaps. settle waits for background work, such as the preallocation of drystone's next log
+// segment. The second settle is needed because the first segment is small: the fill moves on to the
+// preallocated segment, and the node prepares another.
 func warmUp(fill, settle func() error) error {
 	for _, step := range []func() error{settle, fill, settle} {
 		if err := step(); err != nil {
@@ -104,7 +106,7 @@ func fillKeys(ctx context.Context, c *cluster, s server) error {
 // that no timeout or backoff of a client counts against the server.
 func measureFailover(ctx context.Context, c *cluster, s server) (load.Sample, error) {
 	const interval, timeout = 4 * time.Millisecond, time.Minute
-	load.Sleep(ctx, c.warmUp) // the followers catch up
+	load.Sleep(ctx, c.warmUp) // let the followers catch up
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	written := make(chan time.Time, 1)

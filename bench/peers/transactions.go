@@ -11,8 +11,8 @@ import (
 const transactionsGroup = "transactions"
 
 // transactionWorkloads have the form transactions/PRODUCERS. A lone producer waits until a worker
-// has received its job. With several producers, they do not wait, because the result would then
-// only reflect the poll interval of the outbox's relay.
+// has received its job. Several producers do not wait for the workers, because their rate would
+// then only reflect how often the outbox's relay polls the database.
 var transactionWorkloads = []string{"transactions/1", "transactions/16"}
 
 func isTransactions(workload string) bool { return strings.HasPrefix(workload, "transactions/") }

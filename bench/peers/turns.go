@@ -11,9 +11,12 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// A benchmark turn is short, so that the machine's speed is the same for all systems. But it lasts
-// for at least minCallsPerTurn calls of the slowest system. Otherwise it would measure only how the
-// load starts and ends.
+// minCallsPerTurn is the number of consecutive calls of the slowest system that a benchmark turn
+// should span. Turns are short, so that all systems see the same speed of the machine. But a turn
+// of fewer calls would measure only how the load starts and ends.
+//
+// takeTurns makes at least two passes, and shortens the turns below this minimum if two of them do
+// not fit in the total time.
 const minCallsPerTurn = 5
 
 // side is one series of a contest, on a running cluster.
@@ -24,7 +27,7 @@ type side struct {
 	turn   load.Turn
 	sample load.Sample   // covers all turns so far
 	used   load.Usage    // the nodes' usage for these turns
-	debt   time.Duration // the CPU time of the nodes' leftover work after each turn
+	debt   time.Duration // the total CPU time that the nodes used to finish work after the turns
 }
 
 // takeTurns warms the sides up, and lets them take turns until each has run for about total. The
@@ -124,12 +127,12 @@ func (c *cluster) awaitIdle() time.Duration {
 			break
 		}
 	}
-	return max(0, last-first) // a child process may have ended
+	return max(0, last-first) // the sum of CPU times drops if a child process has ended
 }
 
-// result returns the side's sample. It adds to the measured time the time that the leftover work
-// (debt) would have taken on all cores. Otherwise a system would gain from deferring work until
-// after its turn.
+// result returns the side's sample. It lengthens the measured time by s.debt, the CPU time of the
+// work that outlasted the turns, divided by the number of cores. Otherwise a system would gain from
+// deferring work until after its turn.
 func (s *side) result() load.Sample {
 	sample := s.sample
 	count := sample.PerSecond * sample.Seconds
@@ -144,7 +147,7 @@ const idle = "idle"
 
 // offerIdle sets t.open so that the trial measures the idle workload.
 func (t *trial) offerIdle() {
-	t.minTurn = time.Second // many heartbeats
+	t.minTurn = time.Second // long enough to span many heartbeats
 	t.open = func(ctx context.Context, _ string) (load.Turn, error) {
 		load.Sleep(ctx, time.Second) // a drystone node goes idle one second after its last work
 		return sumTurns(func(d time.Duration) (load.Sample, error) {
@@ -155,9 +158,9 @@ func (t *trial) offerIdle() {
 	}
 }
 
-// sumTurns converts measure, whose sample covers a single benchmark turn, into a load.Turn, whose
-// sample covers all turns since the warm-up. The percentiles are means over the turns, weighted by
-// their numbers of operations.
+// sumTurns returns a load.Turn that calls measure for each benchmark turn, and sums up the samples
+// of all turns since the warm-up. Each percentile is a mean over the turns, weighted by their
+// numbers of operations.
 func sumTurns(measure func(time.Duration) (load.Sample, error)) load.Turn {
 	var seconds, count, p50, p99 float64
 	warm := false

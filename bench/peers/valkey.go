@@ -14,11 +14,13 @@ import (
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 )
 
-// waitCommands return when a connection's writes are on the disks of the primary and of a replica.
-// WAITAOF alone can wait for a replica's next periodic report, which takes up to a second.
+// waitCommands are sent after a write. They block until the connection's writes are on the disks of
+// the primary and of one replica. WAIT comes first, because WAITAOF alone can block until the
+// replica's next periodic report, which takes up to a second.
 var waitCommands = [][]string{{"WAIT", "1", "0"}, {"WAITAOF", "1", "1", "0"}}
 
-// setWorkload uses our own callers, because redis-benchmark cannot send waitCommands.
+// setWorkload sends SETs on 50 connections. It uses our own callers, because redis-benchmark cannot
+// send waitCommands.
 const setWorkload = "set/50"
 
 func valkeyRows() (all []row) {
@@ -53,7 +55,9 @@ func (measure redisLoad) onValkey(ctx context.Context, t *trial) error {
 		return err
 	}
 	t.clientsWait = true
-	t.minTurn = 400 * time.Millisecond // a turn waits for Valkey's slowest replies, of 50 ms
+	// A benchmark turn ends only when its last reply arrives, and Valkey's slowest replies take 50 ms.
+	// The turn must be much longer than that.
+	t.minTurn = 400 * time.Millisecond
 	return measure(ctx, t, func() (string, error) { return primary.HTTP, nil })
 }
 
@@ -95,7 +99,7 @@ func openSets(ctx context.Context, t *trial, address, workload string) (load.Tur
 	_, callers := splitWorkload(workload)
 	calls := make([]load.Call, callers)
 	for i := range calls {
-		conn, err := respclient.Dial(address, 24*time.Hour) // the connection closes when ctx ends
+		conn, err := respclient.Dial(address, 24*time.Hour) // in effect no timeout; ctx closes conn
 		if err != nil {
 			return nil, err
 		}

@@ -31,7 +31,8 @@ var zoneRows = []row{
 	newZoneDrainRow("drain/10/5ms"),
 }
 
-// newZoneDrainRow returns a row without a peer, since River's single database has no zones.
+// newZoneDrainRow returns the row for a backlog drain in simulated zones. The row has no baseline,
+// because the usual peer, River, has a single database that cannot span zones.
 func newZoneDrainRow(workload string) row {
 	return newRow("zones/"+workload, describeBacklog(workload)+", in zones", throughput,
 		"drystone-backlog-zones "+workload, "")
@@ -56,7 +57,8 @@ func inZones(name string, run func(context.Context, *trial) error) experiment {
 		}
 	}
 	e.run = func(ctx context.Context, t *trial) error {
-		// Short benchmark turns would flatter a system, because each turn starts with empty queues.
+		// Each benchmark turn starts with no requests queued in the system, so short turns would
+		// understate its latency.
 		t.minTurn = 500 * time.Millisecond
 		if err := t.moveToZones(); err != nil {
 			return err
@@ -71,7 +73,8 @@ func (c *cluster) moveToZones() (err error) {
 	if c.region, err = zones.Open(len(c.nodes), c.zoneDelays); err != nil {
 		return err
 	}
-	c.wrapper = []string{"env", "NO_PROXY=*"} // etcd would try to reach its peers through HTTP_PROXY
+	// Without NO_PROXY, etcd would try to reach its peers through the proxy in HTTP_PROXY.
+	c.wrapper = []string{"env", "NO_PROXY=*"}
 	for i, zone := range c.region.Zones {
 		n := c.nodes[i]
 		moved, err := launch.NewNode(zone.Starter, c.dir, n.ID)

@@ -24,7 +24,9 @@ type result struct {
 	Micros, Allocations, Bytes, Steps, Entries float64
 
 	Version uint64 // the cluster version
-	Digest  string // a hash of each entry's state hash and steps, and of the final snapshot
+	// Digest is a hash of the final snapshot, and of the state hash and the step count that applying
+	// each entry returned.
+	Digest string
 }
 
 // applier applies entries as a follower does.

@@ -27,7 +27,7 @@ type options struct {
 
 func main() {
 	runtime.MemProfileRate = 0
-	debug.SetGCPercent(100) // whatever GOGC is
+	debug.SetGCPercent(100) // override GOGC in the environment
 	var o options
 	flag.IntVar(&o.rounds, "rounds", 7, "number of rounds")
 	flag.StringVar(&o.against, "against", "",
@@ -88,7 +88,7 @@ func (o options) run(paths []string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	runtime.GC() // the profile is as of the last collection
+	runtime.GC() // the profile includes only allocations up to the last collection
 	return errors.Join(pprof.Lookup("allocs").WriteTo(f, 0), f.Close())
 }
 
@@ -103,7 +103,7 @@ func (o options) runRound(programs []string, path string) ([]result, error) {
 	}
 	r, err := replay(l, func() {
 		if o.memProfile != "" {
-			runtime.MemProfileRate = 1 // until the measurement ends
+			runtime.MemProfileRate = 1 // record every allocation, until measure resets the rate
 		}
 	})
 	return []result{r}, err

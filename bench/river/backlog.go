@@ -42,8 +42,11 @@ func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
 	handler := load.NewHandler(d)
 	config := newWorkerConfig(river.QueueDefault, d.Slots, func(job) { handler.Handle() })
 	config.FetchPollInterval = fetchCooldown
-	config.PollOnly = true               // or each turn would close a connection of the warm pool
-	config.LeaderElectionDisabled = true // or each turn would pay for a first run of the maintenance
+	// Without PollOnly, each benchmark turn would close one of the pool's warm connections.
+	config.PollOnly = true
+	// An elected River client runs maintenance. Each benchmark turn has a new client, and would pay
+	// for a first run of that maintenance.
+	config.LeaderElectionDisabled = true
 	client, err := river.NewClient(n.workers, config)
 	if err != nil {
 		return err

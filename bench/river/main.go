@@ -23,8 +23,9 @@ import (
 	"github.com/drystone-store/drystone/bench/load"
 )
 
-// The two fetch intervals are shorter than River's defaults, as they are in River's own benchmark.
-// With the default cooldown of 100 ms, a producer in a closed loop would finish ten jobs a second.
+// fetchCooldown and fetchPollInterval are shorter than River's defaults, as in River's own
+// benchmark. With the default cooldown of 100 ms between fetches, a producer in a closed loop would
+// finish only ten jobs a second.
 const (
 	fetchCooldown     = time.Millisecond // the minimum that River allows
 	fetchPollInterval = 20 * time.Millisecond
@@ -63,13 +64,13 @@ func openPool(url string) *pgxpool.Pool {
 // Node has the methods that the benchmark calls by RPC.
 type Node struct {
 	producerPool, workerPool *pgxpool.Pool
-	producers, workers       *riverpgxv5.Driver // on those pools
+	producers, workers       *riverpgxv5.Driver // River's drivers for producerPool and workerPool
 
 	queues  int
 	turn    load.Turn
 	running sync.WaitGroup
 
-	mu   sync.Mutex // Stop may be called while Prepare hangs
+	mu   sync.Mutex // guards stop, since Stop may be called while Prepare hangs
 	stop func()
 }
 
@@ -91,7 +92,8 @@ func (n *Node) Migrate(struct{}, *struct{}) error {
 // Prepare starts the given number of producers, and the workers, on a new queue.
 func (n *Node) Prepare(producers int, _ *struct{}) error {
 	queue := n.nextQueue()
-	// The cooldown also limits how often an inserting client notifies the workers.
+	// Set FetchCooldown on the inserting client too, because there it limits how often the client
+	// notifies the workers of new jobs.
 	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 
 // Delays are the times that the simulation adds.
 type Delays struct {
-	Link time.Duration `json:"link_ns"` // one way between two zones
+	Link time.Duration `json:"link_ns"` // a packet's one-way delay between two zones
 	Sync time.Duration `json:"sync_ns"`
 }
 
@@ -93,7 +93,7 @@ func (r *Region) Syncs() uint64 {
 // Close removes the zones, which kills their processes.
 func (r *Region) Close() {
 	if r.relay != nil {
-		_ = r.relay.Kill() // if this fails, it ends with the thread that started it
+		_ = r.relay.Kill() // if this fails, the relay ends with the thread that started it
 	}
 	exposed.Lock()
 	defer exposed.Unlock()

@@ -64,7 +64,8 @@ func raisePriority() {
 func (r *relay) run() error {
 	for {
 		timeout := unix.NsecToTimespec(int64(r.runDueEvents()))
-		// An ordinary blocking call would make Go's runtime wake further threads for each packet.
+		// Use a raw system call. With an ordinary blocking call, Go's runtime would wake further threads
+		// for each packet.
 		_, _, errno := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&r.sources[0])),
 			uintptr(len(r.sources)), uintptr(unsafe.Pointer(&timeout)), 0, 0, 0)
 		if errno == unix.EINTR {
@@ -146,8 +147,9 @@ func (r *relay) delaySync(listener int32) {
 	})
 }
 
-// ioctl reports whether an operation has succeeded. It retries after a signal, because a lost
-// response would suspend a sync forever.
+// ioctl performs an operation on fd, and reports whether it has succeeded. It retries after a
+// signal, because a node's sync would stay suspended forever if the relay's response to it were
+// lost.
 func ioctl(fd int32, operation uintptr, argument unsafe.Pointer) bool {
 	for {
 		_, _, errno := unix.RawSyscall(unix.SYS_IOCTL, uintptr(fd), operation, uintptr(argument))

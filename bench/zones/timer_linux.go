@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// RunAt calls run at each of the ascending times, or at once if the time has passed. It uses a
-// timerfd, because an idle Go program rounds shorter sleeps up to a millisecond.
+// RunAt calls run at each of the times, which must be in ascending order. For a time that has
+// passed, it calls run at once. It uses a timerfd, because in an idle Go program, time.Sleep takes
+// at least a millisecond.
 func RunAt(times []time.Time, run func(due time.Time)) error {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
