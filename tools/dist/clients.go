@@ -27,8 +27,9 @@ type clientPackage struct {
 const probeSetuptools = `import setuptools.config.pyprojecttoml
 setuptools.Distribution().get_command_class("bdist_wheel")`
 
-// Neither build uses a package index. The system's programs come first, so that a version manager
-// or a virtual environment on the PATH does not change the output.
+// clientPackages lists the wheel and the gem, which both build without a package index. Each list
+// of programs begins with the one in /usr/bin, so that a version manager or a virtual environment
+// on the PATH does not change the output.
 var clientPackages = []clientPackage{{
 	name:     "the wheel",
 	needs:    "python3 with setuptools 61 or later and wheel",

@@ -54,8 +54,8 @@ func (r *release) collectContents(dir string, archs []string) (*contents, error)
 }
 
 // goCommand returns a go command for a platform. It overrides the user's settings that would change
-// the binary. It names the values explicitly, because an empty variable would not override a
-// setting from `go env -w`.
+// the binary. Except for GOEXPERIMENT, it sets explicit values, because an empty variable does not
+// override a setting from `go env -w`.
 func (r *release) goCommand(goos, arch string, args ...string) *exec.Cmd {
 	c := exec.Command("go", args...)
 	c.Dir = r.root

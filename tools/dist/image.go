@@ -38,9 +38,9 @@ var healthCheck = &v1.HealthConfig{
 	Retries:     3,
 }
 
-// buildLocalImage writes the image for one architecture to path, with the tags latest and the
-// version. The archive has Docker's format, which every engine loads under the same name, and from
-// which Podman also reads the health check.
+// buildLocalImage writes the image for one architecture to path. The image has two tags: "latest"
+// and the version. The archive has Docker's format, because every container engine loads that
+// format under the same image name, and Podman also reads the health check from it.
 func (r *release) buildLocalImage(path, arch string) error {
 	if !slices.Contains(architectures, arch) {
 		return fmt.Errorf("cannot build the image for %q: use either amd64 or arm64", arch)
@@ -148,8 +148,9 @@ func readTree(dir fs.FS) (tree, error) {
 // packLayer returns the image's files as a tar archive: the binary, and no operating system.
 func (r *release) packLayer(c *contents, arch string) ([]byte, error) {
 	t := tree{
-		"usr/bin/drystone":  {data: c.binaries[arch], mode: 0o755},
-		"var/lib/drystone/": {mode: 0o700, owner: imageUser}, // a new volume inherits the owner
+		"usr/bin/drystone": {data: c.binaries[arch], mode: 0o755},
+		// A new volume inherits the owner of this directory.
+		"var/lib/drystone/": {mode: 0o700, owner: imageUser},
 		"tmp/":              {mode: 0o1777},
 	}
 	t.add("etc/passwd", fmt.Appendf(nil, "drystone:x:%d:%[1]d::/var/lib/drystone:\n", imageUser))
@@ -188,11 +189,12 @@ func (r *release) buildImage(c *contents, arch string) (v1.Image, error) {
 	image, err = mutate.ConfigFile(image, &v1.ConfigFile{
 		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{
-			Entrypoint:   []string{"/usr/bin/drystone"},
-			Cmd:          []string{"serve"},
-			Env:          imageEnv,
-			Healthcheck:  healthCheck,
-			User:         fmt.Sprintf("%d:%[1]d", imageUser), // numeric, for runAsNonRoot
+			Entrypoint:  []string{"/usr/bin/drystone"},
+			Cmd:         []string{"serve"},
+			Env:         imageEnv,
+			Healthcheck: healthCheck,
+			// The user is numeric, because Kubernetes cannot check runAsNonRoot for a name.
+			User:         fmt.Sprintf("%d:%[1]d", imageUser),
 			WorkingDir:   "/",
 			Volumes:      map[string]struct{}{"/var/lib/drystone": {}},
 			ExposedPorts: map[string]struct{}{"12379/tcp": {}, "12380/tcp": {}},

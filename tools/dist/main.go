@@ -96,8 +96,9 @@ func (r *release) build(out string, archs []string) error {
 	return replaceOutputs(out, outputs)
 }
 
-// replaceOutputs deletes the files that the previous run listed in its checksums, so that a pattern
-// such as *.deb matches one version. It then writes the outputs, and their checksums last.
+// replaceOutputs replaces the previous run's files in dir with outputs. It first deletes the files
+// that the old SHA256SUMS lists, so that a pattern such as *.deb matches only one version. It
+// writes the new SHA256SUMS last.
 func replaceOutputs(dir string, outputs map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -26,8 +26,8 @@ var semanticVersion = regexp.MustCompile(
 // timeWithoutGit is the release's time for a tree without git. It is arbitrary, but constant.
 var timeWithoutGit = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// identifyRelease returns the release of the tree at root. version overrides the version from git,
-// and $SOURCE_DATE_EPOCH the time.
+// identifyRelease returns the release of the tree at root. If version is not empty, it overrides
+// the version from git. $SOURCE_DATE_EPOCH overrides the commit's time.
 func identifyRelease(root, version string) (*release, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
@@ -75,9 +75,10 @@ func unixTime(seconds string) (time.Time, error) {
 }
 
 // readGit sets the commit, its time, and the version. A commit with the tag v1.2.3 has the version
-// 1.2.3, and a later commit has 1.2.3+git.TIME.HASH. That form sorts between the releases and,
-// unlike a count of commits, is the same in a shallow clone. Without a tag, the suffix is added to
-// r.version. Uncommitted changes of tracked files add "dirty".
+// 1.2.3, and a later commit has 1.2.3+git.TIME.HASH. Such a version sorts between 1.2.3 and the
+// next release. It uses the time, because a count of commits would differ in a shallow clone. If
+// there is no tag, the suffix is added to the version that r already has. Uncommitted changes of
+// tracked files add "dirty".
 func (r *release) readGit() error {
 	git := func(args ...string) (string, error) {
 		c := exec.Command("git", args...)

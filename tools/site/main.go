@@ -84,7 +84,7 @@ func collect(root string) (map[string][]byte, error) {
 }
 
 // write writes the site's files into out. It replaces the files of an earlier run, including the
-// whole folder page, and keeps any other files.
+// whole subfolder "page", and keeps any other files.
 func write(out string, files map[string][]byte) error {
 	if err := os.RemoveAll(filepath.Join(out, "page")); err != nil {
 		return err
