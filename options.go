@@ -28,8 +28,8 @@ type Options struct {
 	// the cluster has that version, a new node with a name is not admitted, and the name of an
 	// existing member is not registered yet.
 	Name string
-	// Dir is the data directory. The default is the application's name and the ID, as in "counter-1",
-	// or Name in place of an ID that the cluster assigns.
+	// Dir is the data directory. The default is the application's name and the ID, as in "counter-1".
+	// If the cluster assigns the ID, the default has Name in its place.
 	Dir string
 
 	// Cluster lists the peer addresses (host:port) of the initial members, in the order of their IDs.

@@ -13,8 +13,9 @@ import (
 // dead when it began, or Count of them. It does not move a job again that fails meanwhile.
 //
 // Each request is atomic, but the whole call is not. After an error, Moved counts the confirmed
-// moves, and Left counts the other moves that the call was to make. Meta is the first request's,
-// with the Index of the last request.
+// moves, and Left counts the other moves that the call was to make, or is 0 if the error came
+// before the first confirmed request. Meta is the first request's, with the Index of the last
+// request.
 //
 // The idempotency keys of the later requests derive from WriteOptions.Key, so a retry with the same
 // key moves nothing twice. From cluster version 7 on, such a retry resumes the work. On an older

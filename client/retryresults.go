@@ -145,9 +145,10 @@ func (l *retryLoop) keepWaiting() {
 	}
 }
 
-// stopAfter ends the call with the error of attempt a. A write counts as not applied only if all
-// its attempts are refused. So if another attempt is still open, the loop waits for its answer,
-// until it has run twice as long as a did.
+// stopAfter ends the call with the error of attempt a, at once if that error holds for all
+// attempts. Otherwise a write counts as not applied only if all its attempts are refused. So if
+// another attempt is still open, the loop waits for its answer, until it has run twice as long as a
+// did.
 func (l *retryLoop) stopAfter(a *attempt) {
 	l.decisive = cmp.Or(l.decisive, a)
 	if holdsForAllAttempts(l.call, a.err) {

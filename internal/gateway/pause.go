@@ -68,8 +68,9 @@ func (p *pauseDetector) endsLongPause(now int64) bool {
 }
 
 // checkPause returns an error if the call is a write with an idempotency key, and may have waited
-// during a long pause. A write in a session needs no check, because a sequence number that has been
-// used is never accepted as new again.
+// during a long pause. It skips in-process calls, and all calls while the node drains. A write in a
+// session needs no check, because a sequence number that has been used is never accepted as new
+// again.
 func (c *Call) checkPause() *Error {
 	if c.identity.Key == "" || c.Operation.Read || c.caller.InProcess || c.gateway.IsDraining() {
 		return nil

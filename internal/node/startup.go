@@ -10,8 +10,9 @@ import (
 	"github.com/drystone-store/drystone/internal/storage"
 )
 
-// checkWait is how long a peer's handshake waits for the check of the data directory. A node
-// usually finishes the check within that time, and so refuses no peer while it starts.
+// checkWait is how long a peer's handshake waits for the check of the data directory, or for a
+// founder to store its identity. A node usually finishes within that time, and so refuses no peer
+// while it starts.
 const checkWait = time.Second
 
 // newIdentity returns the identity that an empty directory gets.

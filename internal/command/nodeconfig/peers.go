@@ -121,7 +121,8 @@ func (p *Plan) checkClusterEntry(position int, given string) error {
 }
 
 // setJoin sets the peer addresses to which a joining node sends its request to join: all entries of
-// the list but its own. If there are none, the node waits until a member adds it.
+// the list but its own. If there are none, the node waits until a member adds it. It is an error if
+// the node is not yet a member, and --cluster lists only that node.
 func (p *Plan) setJoin(own string) error {
 	in, c := p.input, &p.Config.Node
 	for _, address := range p.list.addresses() {

@@ -19,7 +19,8 @@ var (
 	markTakenOver     = newMark("admission taken over") // by a restarted or copied joiner
 )
 
-// maxImages bounds the copies of one run, because each is a further machine.
+// maxImages bounds how many copies of data directories a run makes, because each copy is a further
+// machine.
 const maxImages = 3
 
 // images holds the state of a run's copies of data directories.

@@ -118,7 +118,8 @@ func (c *Config) peerAddresses() []string {
 }
 
 // candidateAddresses returns the addresses in --cluster, because the node may later find that any
-// of them is its own. It returns nil if the configuration states the node's peer address.
+// of them is its own. It returns nil if the node's peer address counts as stated
+// (membership.AddressStated), as it does before the node is a member.
 func (c *Config) candidateAddresses() []string {
 	if c.Node.AddressSource == membership.AddressStated {
 		return nil

@@ -25,7 +25,7 @@ type parsedRequest struct {
 	*form
 	*web.Exchange
 	name     string   // object name from the path; "" if the route has none
-	wantsRaw bool     // the response is the raw value, not JSON
+	wantsRaw bool     // the client accepts the raw value, and the operation can send it
 	values   [][]byte // the values to store, from the body
 	waitMs   uint64
 	database uint64

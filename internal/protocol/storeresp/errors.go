@@ -40,7 +40,7 @@ func (s *Server) valueTooLarge(limit uint64) error {
 }
 
 // prefixes maps the gateway's error codes to the first word of the Redis error. Other codes get
-// ERR.
+// ERR. An error with an unknown outcome gets UNKNOWN, whatever its code.
 var prefixes = map[api.Code]string{
 	api.CodeNoLeader:      "CLUSTERDOWN",
 	api.CodeQuarantined:   "CLUSTERDOWN",

@@ -46,9 +46,9 @@ func (c *conn) hasAbandoned(waited time.Duration) bool {
 	return mayHaveTimedOut && c.socket.hasEnded() || c.hasLeftForNewMaster()
 }
 
-// hasLeftForNewMaster reports whether the client has closed its connection within switchWindow of a
-// change of the master. Such a client resends its commands to the new master. The result is false
-// for a connection that was opened after the change.
+// hasLeftForNewMaster reports whether the master has changed within the last switchWindow, and the
+// client has closed its connection (see hasClosedAfterReply). Such a client resends its commands to
+// the new master. The result is false for a connection that was opened after the change.
 func (c *conn) hasLeftForNewMaster() bool {
 	changedAt := c.server.sentinel.ChangedAt()
 	return changedAt.After(c.began) && time.Since(changedAt) < switchWindow && c.hasClosedAfterReply()

@@ -12,8 +12,8 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 )
 
-// page returns a reply with the first rows, up to limit. The page ends early if it would otherwise
-// exceed MaxReplyBytes.
+// page returns a reply with the first unexpired rows, up to limit. The page ends early if a row
+// after the first would make it exceed MaxReplyBytes, or after maxSkipped expired rows.
 func page(x *Execution, rows iter.Seq[execution.Row], limit uint64) Reply {
 	p := &execution.Page{LogTime: x.Now}
 	next := list(x, rows, limit, func(row execution.Row, others int) bool {

@@ -106,8 +106,8 @@ func (p *Popped) Inverse() any {
 
 func returnPops(x *Execution, ctx *statemachine.Context, c Return) (r Reply) {
 	if x.Rules.PutsBackDetails {
-		// Replace the low limits of a trial with the full ones. That is safe, because the size of a
-		// Return already bounds its work.
+		// Replace the low limits of a trial with the base limit of a write. That is safe, because the
+		// size of a Return already bounds its work.
 		x.SetLimits(execution.Limits{Cost: MaxWriteCost, ReplyBytes: x.Room()})
 	} else if c.hasDetails() {
 		return Reply{Code: execution.BadRequest}
