@@ -8,8 +8,8 @@ import (
 )
 
 // The leader's side of linearizable reads. The leader answers each node's ReadIndex request
-// (api.ReadAsk) with its commit index, once a majority has confirmed that it still leads (thesis
-// §6.4). reads.go has the requesting node's side.
+// (api.ReadAsk) with its commit index, once a majority has confirmed that it still leads
+// (thesis §6.4). reads.go has the requesting node's side.
 
 // ask is a node's ReadIndex request.
 type ask struct {
