@@ -1,6 +1,7 @@
 # Uses the manual's snippets, which TestManualPython writes into the modules manual_*.py.
 import subprocess
 import sys
+import time
 
 import celery
 import redis
@@ -24,6 +25,10 @@ assert manual_rq.job.return_value() == 120
 worker = subprocess.Popen([sys.executable, "-m", "celery", "-q", "-A", "manual_celery", "worker", "-c", "1"])
 try:
     assert manual_celery.app.send_task("celery.accumulate", [1, 2]).get(timeout=90) == [1, 2]
+    # A result comes before its task has ended. A worker that is stopped in between can hang forever.
+    with manual_celery.app.connection_for_write() as broker:
+        while broker.default_channel.client.hlen("unacked"):
+            time.sleep(0.05)
 finally:
     worker.terminate()
     worker.wait()
