@@ -25,6 +25,13 @@ func TestWriteMetrics(t *testing.T) {
 	if _, err := add.Call(within(t, time.Minute), n, 1); err != nil {
 		t.Fatal(err)
 	}
+	// Only a leader has some of the metrics, and the status can show the election a few
+	// milliseconds after the first reply. Both scrapes must come after that.
+	for leader := range n.Leaders(within(t, time.Minute)) {
+		if leader != 0 {
+			break
+		}
+	}
 	families := func(text string) (names []string) {
 		for line := range strings.Lines(text) {
 			if strings.HasPrefix(line, "# TYPE ") {
