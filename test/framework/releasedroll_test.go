@@ -32,6 +32,12 @@ func TestReleasedRoll13(t *testing.T) {
 	t.Run("nested field", func(t *testing.T) { checkRollToNestedField(t, released, current) })
 }
 
+func TestReleasedRoll14(t *testing.T) {
+	t.Parallel()
+	released, current := buildParcels(t, proc.Release14)
+	t.Run("nested field", func(t *testing.T) { checkRollToNestedField(t, released, current) })
+}
+
 // buildParcels builds testdata/parcels with a release and with this tree. The nodes are real
 // processes, because one process cannot link both versions.
 func buildParcels(t *testing.T, release string) (released, current string) {

@@ -44,23 +44,27 @@ func TestReleasedServiceShapes13(t *testing.T) {
 		c.send(c.Node(1), wideParcels...)
 		c.wantAgreement()
 	})
-	t.Run("released nodes heed the shapes of this build", func(t *testing.T) {
-		t.Parallel()
-		released := proc.ReleasedAt(t, proc.Release13).BuildService(t, filepath.Join(p.source, "main.go"))
-		c := newShapesCluster(t, p, t.TempDir())
-		c.start(released, "wide", c.Nodes...)
-		c.send(c.Node(1), narrowParcel)
-		c.Node(3).Kill()
-		c.start(p.binary, "narrow", c.Node(3))
-		for _, n := range c.Nodes[:2] {
-			n.WaitStatus("the announcement of the narrow types", func(s api.Status) bool {
-				return strings.Contains(s.Lacks, "all fields of send")
-			})
-		}
-		c.wantWideRefused(c.Nodes[:2]...)
-		c.send(c.Node(3), narrowParcel)
-		c.wantAgreement()
-	})
+	t.Run("nodes of 0.13", func(t *testing.T) { checkReleaseHeedsShapes(t, p, proc.Release13) })
+	t.Run("nodes of 0.14", func(t *testing.T) { checkReleaseHeedsShapes(t, p, proc.Release14) })
+}
+
+// checkReleaseHeedsShapes checks that the nodes of a release heed the shapes of this build.
+func checkReleaseHeedsShapes(t *testing.T, p *releasedProgram, release string) {
+	t.Parallel()
+	released := proc.ReleasedAt(t, release).BuildService(t, filepath.Join(p.source, "main.go"))
+	c := newShapesCluster(t, p, t.TempDir())
+	c.start(released, "wide", c.Nodes...)
+	c.send(c.Node(1), narrowParcel)
+	c.Node(3).Kill()
+	c.start(p.binary, "narrow", c.Node(3))
+	for _, n := range c.Nodes[:2] {
+		n.WaitStatus("the announcement of the narrow types", func(s api.Status) bool {
+			return strings.Contains(s.Lacks, "all fields of send")
+		})
+	}
+	c.wantWideRefused(c.Nodes[:2]...)
+	c.send(c.Node(3), narrowParcel)
+	c.wantAgreement()
 }
 
 // narrowParcel has the fields of a parcel at the limits of the narrow types.

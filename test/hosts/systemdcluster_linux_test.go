@@ -162,12 +162,12 @@ func TestSystemdUpgrade(t *testing.T) {
 	rollBack := variables + manualBlock(t, "deploy.md", "dpkg --install --force-confold $OLD")
 	finish := manualBlock(t, "deploy.md", "sed -i '/^hold-upgrades/d'")
 
-	f.expectRelease(older, 14)
+	f.expectRelease(older, 15)
 	f.operator.run(". ./environment; drystone backup before.backup")
 	f.roll(upgrade)
-	f.expectRelease(newer, 14)
+	f.expectRelease(newer, 15)
 	f.roll(rollBack)
-	f.expectRelease(older, 14)
+	f.expectRelease(older, 15)
 
 	f.roll(upgrade)
 	f.nodes[0].run("systemctl restart drystone-worker")

@@ -21,7 +21,7 @@ const (
 	root = "../.."
 
 	currentImage  = "localhost/drystone:latest"
-	releasedImage = "localhost/drystone:0.13"
+	releasedImage = "localhost/drystone:0.14"
 	image07       = "localhost/drystone:0.7" // the last release whose pods need a pause
 	image06       = "localhost/drystone:0.6" // the last release without a chart
 	workerImage   = "localhost/worker:1"
@@ -53,7 +53,7 @@ func newOperator(t *testing.T) *operator {
 	o := &operator{t: t, namespace: name, dir: t.TempDir(), env: os.Environ()}
 	o.set("PATH", filepath.Dir(proc.Binary(t))+":"+os.Getenv("PATH"))
 	o.set("REPOSITORY", repository)
-	o.set("RELEASED", proc.ReleasedAt(t, proc.Release13).Source)
+	o.set("RELEASED", proc.ReleasedAt(t, proc.Release14).Source)
 	o.set("RELEASE_07", proc.ReleasedAt(t, proc.Release07).Source)
 	o.set("RELEASE_06", proc.ReleasedAt(t, proc.Release06).Source)
 	o.set("IMAGE", currentImage)

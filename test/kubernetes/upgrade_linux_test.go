@@ -21,7 +21,7 @@ func (o *operator) expectImage(image string) {
 func TestUpgrade(t *testing.T) {
 	o := newOperator(t)
 	steps := o.manual("Upgrade")
-	o.upgradeFrom(proc.Release13, releasedImage, 14, steps[0], steps[2])
+	o.upgradeFrom(proc.Release14, releasedImage, 15, steps[0], steps[2])
 }
 
 func TestUpgrade07(t *testing.T) {

@@ -66,20 +66,22 @@ func writeClientCertificate(t *testing.T, config *tls.Config) string {
 
 // A Django project of release 0.13 passes with this tree's package and node. It pins the JSON of a
 // task, the settings, and the options of drystone_work. During a deploy, either its backend or its
-// worker still has the released package.
+// worker still has the package of a release.
 func TestReleasedDjango13(t *testing.T) {
 	t.Parallel()
 	needDjango(t)
 	openPythonModules(t)
 	current, err := filepath.Abs(packageDir)
 	must(t, err)
-	released := func(t *testing.T) string {
-		slow.Nightly(t)
-		return filepath.Join(proc.ReleasedAt(t, proc.Release13).Source, "clients/python/src")
-	}
 	t.Run("current", func(t *testing.T) { runReleasedDjango(t, current, current) })
-	t.Run("released backend", func(t *testing.T) { runReleasedDjango(t, released(t), current) })
-	t.Run("released worker", func(t *testing.T) { runReleasedDjango(t, current, released(t)) })
+	for name, release := range map[string]string{"0.13": proc.Release13, "0.14": proc.Release14} {
+		released := func(t *testing.T) string {
+			slow.Nightly(t)
+			return filepath.Join(proc.ReleasedAt(t, release).Source, "clients/python/src")
+		}
+		t.Run("backend of "+name, func(t *testing.T) { runReleasedDjango(t, released(t), current) })
+		t.Run("worker of "+name, func(t *testing.T) { runReleasedDjango(t, current, released(t)) })
+	}
 }
 
 // runReleasedDjango takes the directories of the packages that enqueue and run the tasks.

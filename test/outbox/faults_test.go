@@ -81,6 +81,8 @@ func TestKillsBesideRelease12(t *testing.T) { testKillsBeside(t, proc.Release12)
 
 func TestKillsBesideRelease13(t *testing.T) { testKillsBeside(t, proc.Release13) }
 
+func TestKillsBesideRelease14(t *testing.T) { testKillsBeside(t, proc.Release14) }
+
 func testKillsBeside(t *testing.T, release string) {
 	t.Parallel()
 	released := buildRelay(t, proc.ReleasedAt(t, release).Source)

@@ -51,8 +51,9 @@ const (
 	Release11 = "f6975a0a"
 	Release12 = "1e5ccaae"
 	Release13 = "b9fc2edc"
+	Release14 = "c66ae072"
 
-	latestRelease = Release13
+	latestRelease = Release14
 )
 
 var building sync.Mutex

@@ -22,6 +22,8 @@ func TestFoundingBeside12(t *testing.T) { foundBeside(t, proc.Release12) }
 
 func TestFoundingBeside13(t *testing.T) { foundBeside(t, proc.Release13) }
 
+func TestFoundingBeside14(t *testing.T) { foundBeside(t, proc.Release14) }
+
 func foundBeside(t *testing.T, release string) {
 	t.Parallel()
 	old := proc.ReleasedAt(t, release).Binary

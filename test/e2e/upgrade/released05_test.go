@@ -23,7 +23,7 @@ import (
 
 // TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
 func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	exportsReleased(t, proc.Release05)
 }
 
@@ -43,7 +43,7 @@ func exportsReleased(t *testing.T, release string) {
 // TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
 // data, except for the fields that an export omits.
 func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
 	importsReleased(t, proc.Release05)
 }
 

@@ -12,12 +12,12 @@ import (
 )
 
 func TestReleasedExports07(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	exportsReleased(t, proc.Release07)
 }
 
 func TestReleasedImports07(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
 	importsReleased(t, proc.Release07)
 }
 

@@ -8,11 +8,11 @@ import (
 )
 
 func TestReleasedExports08(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	exportsReleased(t, proc.Release08)
 }
 
 func TestReleasedImports08(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
 	importsReleased(t, proc.Release08)
 }

@@ -21,7 +21,7 @@ import (
 )
 
 func TestReleasedExports09(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	exportsReleased(t, proc.Release09)
 }
 
@@ -34,7 +34,7 @@ func TestReleasedExportOfStore8(t *testing.T) {
 }
 
 func TestReleasedImports09(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
 	importsReleased(t, proc.Release09)
 }
 

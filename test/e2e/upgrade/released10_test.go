@@ -9,12 +9,12 @@ import (
 )
 
 func TestReleasedExports10(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	exportsReleased(t, proc.Release10)
 }
 
 func TestReleasedImports10(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
 	importsReleased(t, proc.Release10)
 }
 

@@ -100,7 +100,13 @@ func TestReleasedData12(t *testing.T) {
 }
 
 // TestReleasedData13 is the same for release 0.13, which adds the groups of jobs.
-func TestReleasedData13(t *testing.T) { opensReleased(t, proc.Release13) }
+func TestReleasedData13(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleased(t, proc.Release13)
+}
+
+// TestReleasedData14 is the same for release 0.14, whose cancel deletes a group from the back.
+func TestReleasedData14(t *testing.T) { opensReleased(t, proc.Release14) }
 
 func opensReleased(t *testing.T, release string) {
 	t.Parallel()
@@ -125,7 +131,7 @@ func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
 func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
 
 func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.13 have these kinds of data too
+	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
 	restoresReleased(t, proc.Release05)
 }
 
@@ -164,7 +170,12 @@ func TestReleasedBackups12(t *testing.T) {
 	restoresReleased(t, proc.Release12)
 }
 
-func TestReleasedBackups13(t *testing.T) { restoresReleased(t, proc.Release13) }
+func TestReleasedBackups13(t *testing.T) {
+	slow.Nightly(t) // as for release 0.5
+	restoresReleased(t, proc.Release13)
+}
+
+func TestReleasedBackups14(t *testing.T) { restoresReleased(t, proc.Release14) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {

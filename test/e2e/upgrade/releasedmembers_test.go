@@ -88,7 +88,7 @@ func wantCopyRefused(c *proc.Cluster, members []recordedMember) {
 func TestReleasedMembers06(t *testing.T) { opensReleasedMembers(t, proc.Release06) }
 
 func TestReleasedMembers07(t *testing.T) {
-	slow.Nightly(t) // release 0.13 has the same roster
+	slow.Nightly(t) // release 0.14 has the same roster
 	opensReleasedMembers(t, proc.Release07)
 }
 
@@ -117,7 +117,12 @@ func TestReleasedMembers12(t *testing.T) {
 	opensReleasedMembers(t, proc.Release12)
 }
 
-func TestReleasedMembers13(t *testing.T) { opensReleasedMembers(t, proc.Release13) }
+func TestReleasedMembers13(t *testing.T) {
+	slow.Nightly(t) // as for release 0.7
+	opensReleasedMembers(t, proc.Release13)
+}
+
+func TestReleasedMembers14(t *testing.T) { opensReleasedMembers(t, proc.Release14) }
 
 // opensReleasedMembers starts the nodes of a released cluster at new addresses. No member has
 // --non-voter or --name, so roles and names come from the directories.

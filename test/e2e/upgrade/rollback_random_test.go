@@ -170,6 +170,11 @@ func TestRollbackRandom13(t *testing.T) {
 	swapWithRelease(t, proc.Release13, 14)
 }
 
+func TestRollbackRandom14(t *testing.T) {
+	t.Parallel()
+	swapWithRelease(t, proc.Release14, 15)
+}
+
 // swapWithRelease founds the cluster with this build, if its hold gives the release's version.
 func swapWithRelease(t *testing.T, release string, version uint64) {
 	old := proc.ReleasedAt(t, release).Binary

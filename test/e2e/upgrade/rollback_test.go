@@ -84,6 +84,11 @@ func TestRollback13(t *testing.T) {
 	rollBack(t, proc.Release13, 14)
 }
 
+func TestRollback14(t *testing.T) {
+	t.Parallel()
+	rollBack(t, proc.Release14, 15)
+}
+
 // rollBack runs a cluster of an older release with this release and the hold on all nodes, takes
 // it back node by node, and then upgrades it for good. HTTP and Redis clients write all the time.
 // If the release has non-voters, the cluster has one, which must keep its name and its role.

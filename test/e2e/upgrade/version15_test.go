@@ -17,34 +17,45 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// TestVersion15UnderGroupsAndLocks takes a cluster of release 0.13 to this release with the hold,
-// back again, and then forward for good. Ordered groups run, and rivals share a lock, all the time.
-// One more lock is held from the beginning to the end.
+// The jobs that are left of 1,003 after one cancel, before cluster version 15 and from it on.
+const withGap, withoutGap = "1 1002 1003", "1 2 3"
+
 func TestVersion15UnderGroupsAndLocks(t *testing.T) {
+	rollUnderGroupsAndLocks(t, proc.Release13, 14, withGap)
+}
+
+func TestRollbackUnderGroupsAndLocks14(t *testing.T) {
+	rollUnderGroupsAndLocks(t, proc.Release14, 15, withoutGap)
+}
+
+// rollUnderGroupsAndLocks takes a cluster of a release to this release with the hold, back again,
+// and then forward for good. Ordered groups run, and rivals share a lock, all the time. One more
+// lock is held from the beginning to the end. afterCancel has the jobs that a cancel leaves at the
+// release's cluster version.
+func rollUnderGroupsAndLocks(t *testing.T, release string, version uint64, afterCancel string) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, proc.Release13).Binary
+	old := proc.ReleasedAt(t, release).Binary
 	c := proc.Start(t, proc.Options{
 		Binary: old, Flags: append([]string{noRepair}, e2e.ShortLogFlags...),
 	})
-	awaitClusterVersion(c, 14)
+	awaitClusterVersion(c, version)
 	l := &orderedLoad{t: t, client: e2e.NewClient(t, proc.Timeout, c.URLs()...)}
 	held, err := l.client.Lock(t.Context(), "held", client.LockOptions{TTL: proc.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
-	const withGap, withoutGap = "1 1002 1003", "1 2 3"
 	for i, step := range []struct {
 		binary      string
 		flags       []string
 		version     uint64
 		afterCancel string
 	}{
-		{proc.Binary(t), []string{holdFlag}, 14, withGap},
-		{old, nil, 14, withGap},
+		{proc.Binary(t), []string{holdFlag}, version, afterCancel},
+		{old, nil, version, afterCancel},
 		{proc.Binary(t), nil, api.ClusterVersion, withoutGap},
 	} {
 		for _, n := range c.Nodes {
-			want := withGap
+			want := afterCancel
 			l.run(func() {
 				e2e.RestartAs(n, step.binary, step.flags...)
 				if n == c.Node(3) {

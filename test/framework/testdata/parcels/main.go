@@ -1,4 +1,4 @@
-// Command parcels is the service of TestReleasedRoll13, which builds it with drystone 0.13 and with
+// Command parcels is the service of TestReleasedRoll14, which builds it with drystone 0.14 and with
 // this tree. The variable TEST_PARCELS_TYPES selects the input type of its write, so one binary
 // stands for several releases of the service. TEST_PARCELS_COMPARE is the interval between the
 // comparisons of the nodes' states.
