@@ -16,11 +16,15 @@ func (n *Node) Load() error {
 		return nil
 	}
 	n.membership.Begin()
+	listensAlone := n.membership.ListensAlone()
 	fx := n.carryOut()
 	n.aside.Add(1) // Close waits
 	n.mu.Unlock()
 	defer n.aside.Done()
-	return n.enter(fx)
+	if err := n.enter(fx); err != nil || !listensAlone {
+		return err
+	}
+	return n.awaitLoneFounding()
 }
 
 // loading is how far a start is that reads the log and the newest snapshot.

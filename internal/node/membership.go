@@ -52,6 +52,9 @@ func (n *Node) carryOut() (fx membership.Effects) {
 	for _, inquiry := range fx.Inquire {
 		n.aside.Go(func() { n.inquire(inquiry) })
 	}
+	if fx.WakeMs > 0 {
+		n.aside.Go(func() { n.wakeMembership(fx.WakeMs) })
+	}
 	if fx.Join != nil {
 		n.aside.Go(func() { n.sendJoin(*fx.Join) })
 	}
@@ -62,6 +65,15 @@ func (n *Node) carryOut() (fx membership.Effects) {
 		n.markLeft()
 	}
 	return fx
+}
+
+// wakeMembership carries out membership.Effects.WakeMs.
+func (n *Node) wakeMembership(afterMs uint64) {
+	select {
+	case <-time.After(time.Duration(afterMs) * time.Millisecond):
+		n.withMembership(func(m *membership.Membership) { m.Woken(n.now()) })
+	case <-n.ending:
+	}
 }
 
 // Left returns a channel that is closed when the node was removed from its cluster, and has ended

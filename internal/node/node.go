@@ -136,14 +136,14 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	n.membership = membership.New(opened, membership.Config{
 		Hello: hello, Random: rand.Uint32(),
 		Cluster: c.Cluster, Join: c.Join, Hints: c.Hints, ElectionMs: ms(c.Election),
-		HasPosition: c.HasPosition, AddressSource: c.AddressSource,
+		HasPosition: c.HasPosition, AddressSource: c.AddressSource, IsExposed: c.isExposed(),
 	})
 	peers, err := transport.Start(transport.Config{
 		Listen: c.PeerListen, Listener: transport.AdaptListener(c.PeerListener),
 		Dial: transport.AdaptDial(c.Dial), AnswerTimeout: c.answerTimeout(), Hello: n.hello,
 		Accept: n.accept, Join: n.serveJoin, MaxFrameBytes: maxFrameBytes, Logger: n.config.Logger,
 		Missed: n.missed, CalledFrom: n.calledFrom, Security: n.config.PeerSecurity, Borrow: n.borrow,
-		Reached: n.reached, Routes: n.routes, Election: c.Election,
+		Reached: n.reached, Routes: n.routes, Election: c.Election, Misdirected: n.misdirected,
 	}, n)
 	if err != nil {
 		return nil, err

@@ -422,26 +422,3 @@ func TestJoinCompletesALoneFounder(t *testing.T) {
 		})
 	})
 }
-
-// The first node keeps its options when others join, so without its disk it forms a new cluster.
-func TestFirstNodeWithoutItsDiskWarns(t *testing.T) {
-	localcluster.InBubble(t, func(t *testing.T) {
-		j := newJoiners(t)
-		var first drystone.Options
-		founder := j.found(&first)
-		second := drystone.Options{ID: 2, Join: true}
-		j.complete(&second)
-		second.Cluster = []string{first.Peer, second.Peer}
-		j.awaitVoter(j.start(&second), 2, "")
-		founder.Close()
-
-		var log warningtest.Log
-		first.Dir = t.TempDir()
-		first.Log = log.Logger()
-		alone := warningtest.InProcess(j.start(&first), "", &log)
-		message := warningtest.Expect(t, warning.CalledByOtherCluster, alone)
-		if !strings.Contains(message, "member replace") || !strings.Contains(message, "--join") {
-			t.Errorf("the warning lacks the next steps: %s", message)
-		}
-	})
-}

@@ -53,8 +53,11 @@ var (
 		"The node is its cluster's only member, although `--cluster` lists other nodes. "+
 			"[Let them join](cluster.md#first-start)")
 	CalledByOtherCluster = declare("called_by_other_cluster", urgent,
-		"The node formed its cluster alone, and members of another cluster keep calling it. It is "+
-			"probably their first node, and has [lost its disk](lost-nodes.md#the-first-node)")
+		"Members of another cluster keep calling the node, so there are "+
+			"[two clusters](troubleshooting.md#the-nodes-have-formed-separate-clusters)")
+	OldClusterRunning = declare("old_cluster_running", urgent,
+		"The node's cluster was replaced by [a restore or a recovery](lost-nodes.md#a-lost-majority), "+
+			"but still runs. Stop its nodes")
 	PeerListenerFailing = declare("peer_listener_failing", urgent,
 		"The node cannot accept connections from its peers, for example because the program has "+
 			"closed `Options.Listener`. Fix the cause in the message, or restart the node")

@@ -63,7 +63,7 @@ func (o *ClusterView) advise(command string, dev bool) string {
 		return "In a program with a log, a release may have changed a reply: see " +
 			"docs/guides/service-upgrades.md#a-program-with-a-log. In the store, this is a bug in " +
 			"drystone. Keep all data directories, and report it."
-	case o.oldClusterWarning() != "":
+	case o.oldClusterWarning() != "", o.anyStatus(isOldCluster):
 		return "" // the warning has the steps
 	case lost:
 		return o.adviseRecover()

@@ -49,10 +49,13 @@ func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 		voters++
 	}
 	spare := (voters - 1) / 2 // how many voters may be missing from a majority
-	// A node with an empty directory lists only the nodes of its --cluster flag, and the cluster may
-	// have other voters. So the voters are known only if some node has a cluster ID.
-	knowsVoters := o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })
-	return withoutData+down > spare, withoutData > spare && knowsVoters
+	return withoutData+down > spare, withoutData > spare && o.knowsVoters()
+}
+
+// knowsVoters reports whether some node has a cluster ID. A node with an empty directory lists only
+// the nodes of its --cluster flag, and the cluster may have other voters.
+func (o *ClusterView) knowsVoters() bool {
+	return o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })
 }
 
 // replaceAdvice matches a sentence that advises the command `member replace`.

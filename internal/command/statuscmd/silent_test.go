@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -40,6 +41,11 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 	alone := func(reason string) NodeView { return outsideVoter(1, api.HealthNoLeader, "c1", reason) }
 	founder := func(reason string) NodeView {
 		return outsideVoter(1, api.HealthBootstrapping, "", "bootstrap is waiting for node 2"+reason)
+	}
+	old := func(id uint64, role string) NodeView {
+		n := upVoter(id, role, api.HealthDegraded, 9, "aa")
+		n.Status.Warn(warning.OldClusterRunning, "stop its nodes")
+		return n
 	}
 	for name, c := range map[string]struct {
 		nodes       []NodeView
@@ -85,6 +91,13 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 		},
 		"one damaged node, and one that is down": {
 			[]NodeView{alone(""), quarantined(2, "c1", damaged), downVoter(3)}, "Restart node 3", "recover",
+		},
+		"a wiped first node, which lists only itself": {
+			[]NodeView{quarantined(1, "", rejected)}, "member replace 1", "recover",
+		},
+		"an old majority, whose third node was recovered": {
+			[]NodeView{old(1, "leader"), old(2, "follower"), unasked(3)},
+			"stop its nodes", "Restart|member replace|empty directory",
 		},
 		"a majority without data": {
 			[]NodeView{alone(""), quarantined(2, "c1", damaged), quarantined(3, "", rejected)},

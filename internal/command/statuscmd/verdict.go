@@ -12,7 +12,7 @@ import (
 // judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
 func (o *ClusterView) judge() {
 	o.markUnknown()
-	if lacks, _ := o.lacksMajority(); lacks {
+	if lacks, _ := o.lacksMajority(); lacks && o.knowsVoters() {
 		o.dropReplaceAdvice()
 	}
 	var voters, up int

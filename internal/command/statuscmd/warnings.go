@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
@@ -74,6 +76,10 @@ func (o *ClusterView) oldClusterWarning() string {
 		"docs/operate/lost-nodes.md. To complete the restore instead, stop the old nodes, move " +
 		"their directories away, and start them again: those writes will be lost"
 }
+
+// isOldCluster reports whether a node has found a restore or a recovery of its own cluster. The
+// members that it misses belong to that new cluster, and must not be emptied or replaced.
+func isOldCluster(s *api.Status) bool { return s.HasWarning(warning.OldClusterRunning) }
 
 // diverged returns a description of the first two nodes that have different states at the same
 // applied index, or "" if there are none. It ignores non-voters.

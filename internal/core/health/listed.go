@@ -39,16 +39,3 @@ func (v *View) addListedWarning(s *api.Status) {
 	s.Warn(warning.ListedNotMember, fmt.Sprintf("--cluster lists %s, which the cluster has never "+
 		"admitted. %s", words.Nodes(missing), advice))
 }
-
-// addCalledByWarning warns if this node has formed a cluster alone, but members of another cluster
-// keep calling it. It was probably that cluster's first node, and has lost its disk.
-func (v *View) addCalledByWarning(s *api.Status) {
-	if v.CalledBy == "" {
-		return
-	}
-	s.Warn(warning.CalledByOtherCluster, fmt.Sprintf("this node has formed a cluster alone, but "+
-		"members of cluster %s keep calling it as their node %d. It has probably lost its data "+
-		"directory, and its writes do not reach that cluster. To bring it back, stop it, move its "+
-		"directory away, run `drystone member replace %[2]d` at one of those members, and start it "+
-		"with --join (Options.Join)", v.CalledBy, s.NodeID))
-}

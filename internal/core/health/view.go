@@ -41,8 +41,10 @@ type View struct {
 	Contact func(id uint64) Contact
 	Refusal string // why a peer does not take this node; "": it does, as far as is known
 
-	// CalledBy is another cluster whose members keep calling this node, which formed its own alone.
+	// CalledBy is another cluster whose members keep calling this node.
 	CalledBy string
+	// Successor is a running cluster that was restored or recovered from this node's cluster.
+	Successor string
 
 	Restoring bool          // the applier is loading a received snapshot
 	Outrun    []raft.NodeID // see host.Host.OutrunFollowers
@@ -150,7 +152,7 @@ func (v *View) Status() api.Status {
 	v.addNonVoterWarning(&s)
 	v.addOutrunWarning(&s)
 	v.addListedWarning(&s)
-	v.addCalledByWarning(&s)
+	v.addOtherClusterWarning(&s)
 	v.addStopWarning(&s)
 	for _, id := range r.Members.All() {
 		if v.Contact(uint64(id)).HoldsUpgrades {

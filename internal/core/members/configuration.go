@@ -87,6 +87,20 @@ func Legible(entries []raft.Entry, m raft.Members) error {
 	return nil
 }
 
+// Latest returns the last configuration among entries, or else that of the snapshot before them. It
+// returns an error if this version cannot read that configuration.
+func Latest(entries []raft.Entry, snapshot raft.Members) (*Configuration, error) {
+	for _, e := range slices.Backward(entries) {
+		if e.Kind == raft.EntryConfig {
+			return Read(e.Data)
+		}
+	}
+	if err := Legible(nil, snapshot); err != nil {
+		return nil, err
+	}
+	return ConfigurationOf(snapshot), nil
+}
+
 // IsMember reports whether a node ID is in a configuration.
 func IsMember(m raft.Members, node uint64) bool {
 	return slices.Contains(m.All(), raft.NodeID(node))

@@ -238,7 +238,7 @@ func TestForeignCallsWarnOnlyWhileTheyLast(t *testing.T) {
 		"a single call":         {start(alone, Config{}), []uint64{5000}, 8000, false},
 		"calls far apart":       {start(alone, Config{}), []uint64{0, 60_000}, 60_000, false},
 		"calls that have ended": {start(alone, Config{}), []uint64{0, 3000}, 60_000, false},
-		"one of three founders": {restarted(Config{}), []uint64{0, 3000}, 3000, false},
+		"one of three founders": {restarted(Config{}), []uint64{0, 3000}, 3000, true},
 	} {
 		for _, at := range c.calls {
 			c.m.Check(at, caller)

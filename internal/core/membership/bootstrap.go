@@ -32,6 +32,8 @@ func (m *Membership) beginBootstrap() {
 // checkFounder returns the verdict on a peer's handshake during the bootstrap.
 func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
 	switch {
+	case m.isCalled() && h.Cluster == m.callers.cluster:
+		// Accept the caller, so that it sends its own verdict: see onCallerRefused.
 	case !slices.Contains(m.listed(), h.Node):
 		return refuse(wire.HelloNotMember, "node %d is not in the --cluster list of node %d", h.Node,
 			m.identity.Node)
@@ -58,7 +60,8 @@ func (m *Membership) meetFounder(h wire.Hello) {
 
 // formCluster takes the next step in forming the cluster, once this node has met all founders. It
 // does nothing if a peer has already formed a cluster with another ID, which happens if some
-// founder's directory was emptied during the bootstrap.
+// founder's directory was emptied during the bootstrap. It also waits while members of a former
+// cluster may be calling (callers.go).
 func (m *Membership) formCluster() {
 	if m.bootstrap == nil || m.saving != nil || !m.begun || !m.bootstrap.Complete() {
 		return
@@ -72,7 +75,9 @@ func (m *Membership) formCluster() {
 		m.effects.Step = &Step{Stop: err}
 		return
 	}
-	m.agreeOnLineup(id)
+	if !m.awaitsCallers() {
+		m.agreeOnLineup(id)
+	}
 }
 
 // onFormed runs once the identity with the new cluster's ID is durable.
@@ -136,7 +141,12 @@ func (m *Membership) bootstrapObstacle() string {
 		return conflict
 	}
 	peer := m.peerOutside(id.Cluster)
-	if peer == nil {
+	switch {
+	case peer == nil && m.isCalled():
+		return m.formatCallers()
+	case peer == nil && m.awaitsCallers():
+		return "the cluster forms in a moment, unless members of an earlier cluster call this node"
+	case peer == nil:
 		return m.lineupObstacle(id)
 	}
 	return fmt.Sprintf("node %d formed cluster %s, but this node computes a different cluster ID, "+

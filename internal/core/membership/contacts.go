@@ -24,6 +24,8 @@ type contact struct {
 
 	refusal string         // why the peer refuses this node or conflicts with it; "": no known cause
 	code    wire.HelloCode // the code of the last refusal
+
+	successor successor // zero unless such a cluster answers in the peer's place
 }
 
 // contact returns the contact with a peer, which it creates if there is none.
@@ -86,6 +88,9 @@ func (m *Membership) Lost(id raft.NodeID) { m.contact(uint64(id)).connected = fa
 
 // Refused handles the verdict of a peer that has refused this node's handshake.
 func (m *Membership) Refused(by raft.NodeID, r wire.HelloReply) {
+	if m.onCallerRefused(uint64(by), r) {
+		return
+	}
 	if m.hasStoredList() && m.bootstrap != nil && !m.onFounderRefused(uint64(by), r) {
 		return
 	}

@@ -38,6 +38,8 @@
 //     moved, and the entry of --cluster that this node advertises after a move of its own.
 //   - Founders that discover each other, and agree on their list (founding.go: Propose).
 //   - Why two nodes with one ID form no second cluster (lineup.go: agreeOnLineup).
+//   - Why founders that have lost their disks form none either (callers.go: awaitsCallers), and
+//     why only one of several lone nodes with the same list serves (listed.go: AskListed).
 //   - Keeping copies of a directory apart (incarnation.go).
 //   - A join, at the joiner (join.go: beginJoin) and at the member that it asks
 //     (admission.go: JoinRequest).

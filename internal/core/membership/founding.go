@@ -164,11 +164,12 @@ func (m *Membership) onProposalAnswered(address string, answer wire.Hello) {
 
 // storeIfAgreed stores the proposed list of founders once all other listed nodes have it in their
 // hellos. It waits for all of them because a stored list is final: a node that stored it earlier
-// would be bound to a list that the others may never propose.
+// would be bound to a list that the others may never propose. For the same reason it waits while
+// members of a former cluster may be calling.
 func (m *Membership) storeIfAgreed() {
 	f := m.founding
 	isJoining := m.saving != nil || m.joining.inFlight
-	if f.countAgreeing() < len(f.addresses)-1 || isJoining {
+	if f.countAgreeing() < len(f.addresses)-1 || isJoining || m.callers.isListening {
 		return
 	}
 	f.isStored = true

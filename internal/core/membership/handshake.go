@@ -116,6 +116,10 @@ func mayBeRestartOf(admitted members.Entry, h wire.Hello) bool {
 		!admitted.Confirmed && members.Supersedes(admitted.Incarnation, h.Incarnation)
 }
 
+// recoverCommand is in the verdict of refuseWiped only if too few voters have their data. The
+// refused node looks for it, so the text must stay the same across releases.
+const recoverCommand = "`drystone recover DIR`"
+
 // refuseWiped refuses a member whose directory was emptied. If too few voters are left to replace
 // it, the verdict advises a recovery instead.
 func (m *Membership) refuseWiped(h wire.Hello) wire.HelloReply {
@@ -129,8 +133,8 @@ func (m *Membership) refuseWiped(h wire.Hello) wire.HelloReply {
 	if intact <= len(voters)/2 {
 		return refuse(wire.HelloWiped, "node %d has a different data directory than the one registered "+
 			"in cluster %s, and too few voters have their data to replace it. If the old directory still "+
-			"exists, start the node with it. Otherwise stop all nodes, and run `drystone recover DIR` on "+
-			"each data directory that is left", h.Node, m.identity.Cluster)
+			"exists, start the node with it. Otherwise stop all nodes, and run %s on each data directory "+
+			"that is left", h.Node, m.identity.Cluster, recoverCommand)
 	}
 	return refuse(wire.HelloWiped, "node %d has a different data directory than the one registered "+
 		"in cluster %s, so it cannot participate. If the old directory still exists, start the node "+

@@ -25,6 +25,8 @@ type Membership struct {
 
 	search       *search.Search
 	foreignCalls foreignCalls
+	callers      callers
+	listedCheck  listedCheck
 	dialers      map[string]string // the addresses that addDialer has added, by incarnation
 
 	// At most one of these is set. A member whose log is open has none.
@@ -60,6 +62,7 @@ type Config struct {
 	ElectionMs  uint64
 	Random      uint32 // a random number, new at each start, for members.Derive
 	HasPosition bool   // at the start, the service's database had some cluster's data
+	IsExposed   bool   // other machines may reach the peer port; see founderListenMs
 
 	AddressSource AddressSource // where Hello.Peer comes from
 }
@@ -70,6 +73,7 @@ type Effects struct {
 	HangUp  []raft.NodeID          // close the connections with these peers
 	Dial    map[raft.NodeID]string // keep connections to these peers, and to no others; nil: no change
 	Inquire []search.Inquiry       // send each inquiry, then call Inquired
+	WakeMs  uint64                 // call Woken after so many ms; 0: no call
 	Step    *Step                  // run this step of the startup or of a repair
 	Save    *storage.Identity      // make it durable, then call Saved
 	Open    bool                   // open the log, and start Raft
@@ -118,6 +122,9 @@ func New(opened storage.Startup, c Config) *Membership {
 		}
 		m.beginBootstrap()
 	}
+	if c.IsExposed && m.mayFound() {
+		m.listenForCallers(founderListenMs)
+	}
 	m.updateDials()
 	return m
 }
@@ -157,6 +164,14 @@ func (m *Membership) Begin() {
 	m.formCluster()
 	if m.bootstrap != nil && !m.bootstrap.Complete() {
 		m.log(health.Info, m.Obstacle())
+	}
+}
+
+// Woken must be called once the time of Effects.WakeMs has passed.
+func (m *Membership) Woken(now uint64) {
+	m.listedCheck.isLate = now >= m.listedCheck.untilMs
+	if m.callers.isListening {
+		m.endListening(now)
 	}
 }
 
@@ -200,7 +215,7 @@ func (m *Membership) Hello() wire.Hello {
 		h.Knows = m.allowedVersion()
 	}
 	origin := id.Origin
-	if m.Quarantined() {
+	if m.Quarantined() || m.listedCheck.conflict != "" {
 		h.Features |= wire.FeatureRepair
 	} else if m.repair != nil { // name the former cluster, so that no other cluster admits this node
 		h.Cluster = m.repair.Cluster
@@ -252,6 +267,7 @@ func (m *Membership) becomeMember() {
 	m.bootstrap = nil
 	m.joining = nil
 	m.founding = nil
+	m.callers = callers{}
 	m.applied = members.ConfigurationOf(members.First(m.identity))
 	m.hangUpAll()
 	m.effects.Open = m.begun

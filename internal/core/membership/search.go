@@ -38,6 +38,7 @@ func (m *Membership) Routes() string {
 func (m *Membership) Missed(id raft.NodeID, address string, answer wire.Hello) {
 	c := m.contact(uint64(id))
 	node := c.node
+	m.recordSuccessor(c, address, answer)
 	// No search is needed if the peer itself has answered, which only its incarnation proves. The
 	// cluster ID and node ID are not enough: a directory under repair sends both while it asks to
 	// join, although another machine may have taken that node ID meanwhile.
@@ -68,6 +69,7 @@ func (m *Membership) Inquired(address string, answer wire.Hello) {
 	result := m.search.Answered(checked, m.searchFacts())
 	m.onProposalAnswered(address, answer)
 	m.onFounderAnswered(answer)
+	m.onListedAnswered(address, answer)
 	if result.Replaced != nil {
 		m.logNewRoute(answer.Node, address, *result.Replaced)
 	}

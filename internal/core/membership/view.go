@@ -22,6 +22,7 @@ func (m *Membership) View(now uint64, s raft.Status) health.View {
 		Contact:       func(node uint64) health.Contact { return m.viewOf(now, node) },
 	}
 	v.CalledBy = m.callingCluster(now)
+	v.Successor = m.successorCluster(now)
 	v.Self.ClusterID = id.Cluster
 	v.Self.NodeID = id.Node
 	v.Self.Incarnation = id.Incarnation
@@ -32,6 +33,10 @@ func (m *Membership) View(now uint64, s raft.Status) health.View {
 		for _, id := range m.startup.known.Voters {
 			v.Founders = append(v.Founders, uint64(id))
 		}
+		return v
+	}
+	if m.listedObstacle() != "" {
+		v.Founders = []uint64{id.Node}
 		return v
 	}
 	if id.Node != 0 && (j == nil || !j.isWaiting) {
@@ -75,17 +80,20 @@ func (m *Membership) Obstacle() string {
 	case m.bootstrap != nil:
 		return m.bootstrapObstacle()
 	}
-	return ""
+	return m.listedObstacle()
 }
 
-// LockedOut reports whether this node's directory is damaged, or its ID or name has another holder.
+// LockedOut reports whether this node's directory is damaged, its ID or name has another holder, or
+// it would serve as a second cluster.
 func (m *Membership) LockedOut() bool {
 	taken := func(c wire.HelloCode) bool { return c == wire.HelloWiped || c == wire.HelloUsed }
 	switch {
 	case m.identity.Cluster != "":
-		return m.Quarantined()
+		return m.Quarantined() || m.listedCheck.conflict != ""
 	case m.joining != nil:
 		return taken(m.joining.code)
+	case m.isCalled():
+		return true
 	}
 	return slices.ContainsFunc(m.contacts, func(c *contact) bool { return taken(c.code) })
 }

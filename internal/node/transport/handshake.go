@@ -46,6 +46,9 @@ func (t *Transport) judge(h wire.Hello) wire.HelloReply {
 			h.Node, h.Protocol, self, wire.MinProtocol)
 	}
 	if h.To != self && self != 0 { // the Handler of a node without an ID refuses every peer
+		if t.config.Misdirected != nil {
+			t.config.Misdirected(h)
+		}
 		return refuse(wire.HelloWrongNode, "the connection reached node %d, but was meant for node %d",
 			self, h.To)
 	}

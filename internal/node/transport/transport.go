@@ -75,6 +75,10 @@ type Config struct {
 	// may be nil.
 	Missed func(id raft.NodeID, address string, answer wire.Hello)
 
+	// Misdirected is called for a hello that is meant for another node ID, which the transport refuses
+	// without a call of Handler.Check. It may be nil.
+	Misdirected func(h wire.Hello)
+
 	// CalledFrom is called after Handler.Met for a peer that has dialed over TCP. address has the
 	// connection's source host, and the port that the peer advertises. It may be nil.
 	CalledFrom func(id raft.NodeID, address string)

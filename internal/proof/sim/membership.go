@@ -65,6 +65,9 @@ func (h *server) withMembership(f func(*membership.Membership)) {
 	for _, inquiry := range fx.Inquire {
 		h.inquire(inquiry)
 	}
+	if fx.WakeMs > 0 {
+		h.wakeMembership(fx.WakeMs)
+	}
 	if fx.Save != nil {
 		h.saves = fx.Save
 		w.after(w.random.spread(w.plan.writeMean), h, h.onIdentity)
@@ -83,6 +86,13 @@ func (h *server) withMembership(f func(*membership.Membership)) {
 	if fx.Step != nil {
 		h.takeStep(fx.Step)
 	}
+}
+
+// wakeMembership carries out membership.Effects.WakeMs.
+func (h *server) wakeMembership(afterMs uint64) {
+	h.world.after(h.local(int64(afterMs)*ms), h, func() {
+		h.withMembership(func(m *membership.Membership) { m.Woken(h.clock()) })
+	})
 }
 
 const savesIdentity = "save the identity"
