@@ -92,6 +92,13 @@ func RevisionMismatch(key string) *gateway.Error {
 	return replyError(execution.RevisionMismatch, "key", key, gateway.NotApplied)
 }
 
+// StackExists returns the error for a write whose precondition is that a stack does not exist.
+func StackExists(stack string) *gateway.Error {
+	e := replyError(execution.RevisionMismatch, "stack", stack, gateway.Applied)
+	e.Detail = "The stack " + words.Quote(stack) + " already exists, and is unchanged."
+	return e.Advise("Use the existing stack, or choose another name.")
+}
+
 // Compacted returns the error for a watch that starts at a change which is not in the node's watch
 // history.
 func Compacted(detail string) *gateway.Error { return errorTable.Error(codeCompacted, detail) }

@@ -42,7 +42,7 @@ var errorTable = gateway.Table{{
 	Outcomes: []gateway.Outcome{gateway.Applied, gateway.NotApplied},
 	Title:    "Revision mismatch",
 	Cause: "The request has If-Match, and the key is missing or has another revision. Or it " +
-		"has `If-None-Match: *`, and the key exists.",
+		"has `If-None-Match: *`, and the key or stack exists.",
 	Effect: gateway.FinalResult,
 	Next: "Read the key again (its ETag is its revision), and base the write on its current " +
 		"value.",

@@ -10,6 +10,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
+	"github.com/drystone-store/drystone/internal/protocol/storeapi"
+	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 // readPrecondition parses the If-Match or If-None-Match header of a write, and stores the condition
@@ -23,11 +27,14 @@ func (q *parsedRequest) readPrecondition() bool {
 	match, noneMatch := strings.Join(matches, ", "), strings.Join(noneMatches, ", ")
 	dst := matchField(q.fields)
 	switch {
-	case dst == nil && q.operation.MinVersion == 0 && match+noneMatch == "*":
-		return true // release 0.1 accepted "*" on this route, so old clients may still send it
+	case createsStack(q.operation) && matches == nil && noneMatch == "*":
+		q.mustCreate = true
+		return true
+	case q.operation.Name == "deleteStack" && noneMatches == nil && match == "*":
+		return true // without the stack, the write fails with 404 (RFC 9110, 13.2.1)
 	case dst == nil:
-		return q.Fail(invalid("If-Match and If-None-Match are not supported on this write, only on " +
-			"PUT and DELETE of a key. To make another operation conditional, use POST /v1/txn."))
+		return q.Fail(invalid("This write does not support this If-Match or If-None-Match. PUT and " +
+			"DELETE of a key support both. To make another operation conditional, use POST /v1/txn."))
 	case matches != nil && noneMatches != nil:
 		return q.Fail(invalid("The request has both If-Match and If-None-Match; send only one of them."))
 	case noneMatch == "*":
@@ -46,6 +53,36 @@ func (q *parsedRequest) readPrecondition() bool {
 		}
 	}
 	return q.Check(e)
+}
+
+// createsStack reports whether an operation is the PUT of a stack.
+func createsStack(o *execution.Operation) bool { return o.Name == "createStack" }
+
+// createMissingStack serves the PUT of a stack with "If-None-Match: *". It runs a transaction,
+// because createStack alone changes an existing Redis list: the list then stays when it is empty.
+func (q *parsedRequest) createMissingStack() {
+	create := q.operation
+	txn := native.Txn{
+		If:   []native.Condition{{Name: q.name, Of: keyspace.Stack, Is: native.IsMissing}},
+		Then: []native.Step{{Do: create.Name, Encoded: create.Encode(nil, q.argument)}},
+	}
+	q.Call.Operation = &native.Operations.Named("txn").Description
+	q.Call.ShortReply = true
+	if !q.Check(q.Call.Precheck(q.Request().Context())) || !q.Do(native.EncodeCommand(nil, txn)) {
+		return
+	}
+	reply, e := storeapi.Reply(&q.Call)
+	switch {
+	case e != nil:
+		e.Step = 0 // the client has sent no transaction
+		e.Detail = strings.TrimPrefix(e.Detail, "Step 1: ")
+		q.Fail(e)
+	case !reply.Txn.Held:
+		q.Fail(storeapi.StackExists(q.name))
+	default:
+		q.reply = execution.Reply{Created: true}
+		q.sendReply(&q.reply)
+	}
 }
 
 // maxMatchTags limits the number of ETags in a write's If-Match header, because all of them are

@@ -148,6 +148,24 @@ func TestConditionsOfOtherWrites(t *testing.T) {
 	f.Call("DELETE", "/v1/stacks/s", nil, "If-Match", "*").Want(t, 200, `{"deleted":true}`+"\n")
 }
 
+func TestConditionsOfAStack(t *testing.T) {
+	f := apitest.Start(t)
+	for range 2 {
+		f.Call("PUT", "/v1/stacks/s", nil, "If-None-Match", "*", "Idempotency-Key", "once").
+			Want(t, 201, `{"name":"s","size":0}`+"\n")
+	}
+	f.Call("PUT", "/v1/stacks/s", nil, "If-None-Match", "*").
+		WantProblem(t, 412, "revision_mismatch", "applied")
+	f.Call("DELETE", "/v1/stacks/none", nil, "If-Match", "*").
+		WantProblem(t, 404, "no_such_stack", "applied")
+	f.Call("PUT", "/v1/kv/k", []byte("a"))
+	a := f.Call("PUT", "/v1/stacks/k", nil, "If-None-Match", "*")
+	a.WantProblem(t, 409, "wrong_type", "applied")
+	if strings.Contains(strings.ToLower(a.Body), "step") {
+		t.Errorf("the error names a step: %s", a.Body)
+	}
+}
+
 // A repeat of a write gets the first reply, with its ETag.
 func TestARepeatedPut(t *testing.T) {
 	f := apitest.Start(t)

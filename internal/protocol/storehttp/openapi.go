@@ -60,6 +60,8 @@ func signature(o *execution.Operation) openapi.Signature {
 		s.Conditions = openapi.ParameterRefs("IfMatch", "IfChanged")
 	case slices.ContainsFunc(fields, func(f operation.Field) bool { return f.In == operation.Header }):
 		s.Conditions = openapi.ParameterRefs("IfMatch", "IfNoneMatch")
+	case createsStack(o):
+		s.Conditions = openapi.ParameterRefs("IfNoneMatch")
 	}
 	if s.Conditions != nil {
 		s.Problems["412"] = openapi.ResponseRef("RevisionMismatch")

@@ -33,6 +33,7 @@ type parsedRequest struct {
 	nameEncoding string // "base64" if a list of names in the body is encoded that way
 	delays       int    // number of delay fields (delay_ms, delay, at) in the request
 	stepsVersion uint64 // the highest native.VersionOf among a transaction's steps
+	mustCreate   bool   // the PUT of a stack has "If-None-Match: *"
 
 	rawValue [1][]byte // storage for values if the body is a single raw value
 	reply    execution.Reply
@@ -99,7 +100,14 @@ func (q *parsedRequest) serve() {
 		return
 	}
 	q.Publish(q.name)
-	if !q.readArgument() || !q.checkJobs() || !q.Do(q.encode()) {
+	if !q.readArgument() || !q.checkJobs() {
+		return
+	}
+	if q.mustCreate {
+		q.createMissingStack()
+		return
+	}
+	if !q.Do(q.encode()) {
 		return
 	}
 	var e *gateway.Error
