@@ -10,9 +10,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // Access says how to reach a cluster.
@@ -51,6 +55,7 @@ func (a Access) NewRequest(method, path, keyPrefix string, body []byte) *Request
 	}
 	serialAt := 0
 	if keyPrefix != "" {
+		b.WriteString("Content-Type: text/plain; drystone-requires=Idempotency-Key\r\n")
 		fmt.Fprintf(&b, "Idempotency-Key: %s-", keyPrefix)
 		serialAt = b.Len()
 		b.WriteString(serial + "\r\n")
@@ -92,11 +97,41 @@ func (a Access) Dial(ctx context.Context, endpoint int, deadline time.Time) (*Co
 	if a.TLS != nil {
 		dial = (&tls.Dialer{NetDialer: d, Config: a.TLS}).DialContext
 	}
-	c, err := dial(ctx, "tcp", a.Endpoints[endpoint%len(a.Endpoints)])
+	address := a.Endpoints[endpoint%len(a.Endpoints)]
+	if a.TLS == nil && a.Token != "" {
+		if err := checkPlainPort(ctx, address); err != nil {
+			return nil, err
+		}
+	}
+	c, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	return &Conn{c, bufio.NewReader(c)}, c.SetDeadline(deadline)
+}
+
+// checkPlainPort returns an error unless a token may be sent to an address without TLS.
+func checkPlainPort(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, grace)
+	defer cancel()
+	livez := &url.URL{Scheme: "http", Host: address, Path: "/livez"}
+	if !httpclient.IsPlainAndRemote(livez) {
+		return nil
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, livez.String(), nil)
+	if err != nil {
+		return err
+	}
+	response, err := httpclient.Direct.Transport.RoundTrip(r)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if !httpclient.AcceptsPlain(response) {
+		return fmt.Errorf("%s responds to plain HTTP with %s, and may require TLS", address,
+			response.Status)
+	}
+	return nil
 }
 
 // Do sends a request and reads its reply. code is the reply's error code, or empty if the request

@@ -5,6 +5,7 @@ package httpclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -132,8 +133,10 @@ func Do(ctx context.Context, method, url string, c Credentials, body []byte) (
 	if err != nil {
 		return nil, err
 	}
+	client := *c.client()
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
+		client.Transport = GuardToken(cmp.Or(client.Transport, http.DefaultTransport))
 	}
-	return c.client().Do(r)
+	return client.Do(r)
 }
