@@ -92,6 +92,7 @@ func New(g *gateway.Gateway, c Config) *API {
 	if c.Others == nil {
 		c.Others = httpclient.Direct.Transport
 	}
+	c.Others = httpclient.GuardToken(c.Others)
 	a := &API{
 		gateway: g, config: c, hosts: hostSet(c.Hosts), origins: http.NewCrossOriginProtection(),
 		writeTimeout: defaultWriteTimeout,

@@ -58,6 +58,9 @@ var hotRequests = []struct {
 	{"get", "GET /v1/kv/colour" + curlHead + "\r\n", 6},
 	{"keyed", "POST /v1/stacks/jobs/push" + curlHead + "Drystone-Timeout: 4900ms\r\n" +
 		"Idempotency-Key: \"slot:ABC:12\"\r\n" + curlValue, 6},
+	{"announced", "POST /v1/stacks/jobs/push" + curlHead + "Idempotency-Key: \"slot:ABC:13\"\r\n" +
+		"Content-Type: application/octet-stream; drystone-requires=Idempotency-Key\r\n" +
+		"Content-Length: 1\r\n\r\nv", 6},
 }
 
 // repeatRequest serves hotRequests up to the i-th over TCP, and returns a function that sends that

@@ -153,6 +153,7 @@ func (q *faultRequest) callNode(
 	}
 	if q.key != "" {
 		r.Header["Idempotency-Key"] = q.r.Header["Idempotency-Key"]
+		r.Header.Set("Content-Type", JSONType[0]+"; "+requiresParameter+"=Idempotency-Key")
 	}
 	reply, err := q.api.config.Others.RoundTrip(r)
 	if err != nil {

@@ -19,7 +19,7 @@ func (x *Exchange) BodyEncoding() (gateway.Encoding, bool) {
 		return gateway.Raw, x.Failf(gateway.CodeMediaType, "The request has conflicting Content-Type "+
 			"headers: %s.", words.Quote(declared))
 	}
-	switch declared { // the common types need no parsing
+	switch withoutRequires(declared) { // the common types need no parsing
 	case "application/json":
 		return gateway.JSON, true
 	case "", "application/octet-stream", "application/x-www-form-urlencoded":

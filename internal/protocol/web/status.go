@@ -64,6 +64,7 @@ func showStatus(x *Exchange) {
 	}
 	x.SetNumber("Drystone-Index", s.Applied)
 	x.SetNumber("Drystone-Term", s.Term)
+	x.reportBareRequest()
 	if p := x.Call.Principal(); p.Name != "" { // the page shows what they allow
 		h := x.w.Header()
 		h.Set("Drystone-Role", p.Role.String())

@@ -62,3 +62,28 @@ func TestTokenFromTLSIsForwardedOverTLS(t *testing.T) {
 		}
 	}
 }
+
+// plainRefuser stands for a node that requires TLS. It receives each request's token.
+type plainRefuser chan string
+
+func (p plainRefuser) RoundTrip(r *http.Request) (*http.Response, error) {
+	p <- r.Header.Get("Authorization")
+	return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}, nil
+}
+
+func TestForwardedTokenAvoidsAPortThatRequiresTLS(t *testing.T) {
+	for _, path := range []string{"/v1/faults", "/v1/status/members"} {
+		service, other := webtest.New(), make(plainRefuser, 2)
+		service.With(func(s *webtest.Service) {
+			s.View.Members = []api.MemberStatus{{ID: 2, HTTP: "b:1"}}
+		})
+		r := httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil)
+		r.Header.Set("Authorization", "Bearer secret")
+		webtest.NewAPIWith(service, gateway.Config{Application: *apitest.Application},
+			web.Config{Others: other}).
+			ServeHTTP(httptest.NewRecorder(), r)
+		if len(other) != 1 || <-other != "" {
+			t.Errorf("%s: the other node did not get exactly one request, without the token", path)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,19 +35,86 @@ func TestWriteHeadersOnEveryRoute(t *testing.T) {
 	}
 }
 
-// A * passes where it holds.
+// eachWrite calls do with a sample request of every write in the API's description, and of the
+// plain-text routes.
+func eachWrite(do func(id, method, path, body string)) {
+	for _, o := range apitest.StoreDocument().Operations {
+		if o.Method != http.MethodGet {
+			request := strings.SplitN(samples[o.ID][0]+" ", " ", 3)
+			do(o.ID, o.Method, request[1], request[2])
+		}
+	}
+	for _, path := range []string{"/sCreate", "/sPush", "/sPop"} {
+		do(path, http.MethodPost, path, "s,1")
+	}
+}
+
+// Every write refuses a *, unless it heeds it. Package storehttp tests the writes that do.
 func TestWriteHeadersWithAStar(t *testing.T) {
 	f := apitest.Start(t)
-	for _, c := range []struct {
-		method, path, header string
-		status               int
-	}{
-		{"PUT", "/v1/settings", "If-Match", 200}, {"PUT", "/v1/settings", "If-None-Match", 400},
-		{"DELETE", "/v1/faults", "If-Match", 200}, {"DELETE", "/v1/faults", "If-None-Match", 400},
-		{"POST", "/v1/requests/k/fence", "If-None-Match", 200},
+	before := f.Service.Ops()
+	for name, heeded := range map[string][]string{
+		"If-Match":      {"putKey", "deleteKey", "deleteStack"},
+		"If-None-Match": {"putKey", "deleteKey", "createStack"},
 	} {
-		if a := f.Call(c.method, c.path, nil, c.header, "*"); a.Status != c.status {
-			t.Errorf("%+v: %d %s", c, a.Status, a.Body)
+		eachWrite(func(id, method, path, body string) {
+			if slices.Contains(heeded, id) {
+				return
+			}
+			a := f.JSON(method, path, body, name, "*")
+			if a.Status != 400 || !strings.Contains(a.Body, name) {
+				t.Errorf("%s with %s: %d %s", id, name, a.Status, a.Body)
+			}
+		})
+	}
+	if after := f.Service.Ops(); after != before || f.Service.Faults() != nil {
+		t.Errorf("%d requests took effect, and there are the faults %v", after-before, f.Service.Faults())
+	}
+}
+
+func TestRequiredHeadersOnEveryRoute(t *testing.T) {
+	f := apitest.Start(t)
+	before := f.Service.Ops()
+	eachWrite(func(id, method, path, body string) {
+		a := f.Call(method, path, []byte(body),
+			"Content-Type", "application/json; drystone-requires=Idempotency-Key")
+		if a.Status != 400 || !strings.Contains(a.Body, "a proxy has removed") {
+			t.Errorf("%s: %d %s", id, a.Status, a.Body)
+		}
+	})
+	if after := f.Service.Ops(); after != before || f.Service.Faults() != nil {
+		t.Errorf("%d requests took effect, and there are the faults %v", after-before, f.Service.Faults())
+	}
+}
+
+func TestRequiredHeadersAfterAProxyHasRewrittenThem(t *testing.T) {
+	f := apitest.Start(t)
+	for _, contentType := range []string{
+		"text/plain; drystone-requires=Idempotency-Key+If-None-Match",
+		"text/plain;drystone-requires=idempotency-key+if-none-match",
+		`TEXT/PLAIN ;  DRYSTONE-REQUIRES="IDEMPOTENCY-KEY+IF-NONE-MATCH"`,
+		"text/plain; charset=utf-8; drystone-requires=If-None-Match+Idempotency-Key; a=b",
+	} {
+		put := func(headers ...string) apitest.Reply {
+			return f.Call("PUT", "/v1/kv/k", []byte("a"), append(headers, "Content-Type", contentType)...)
+		}
+		put("Idempotency-Key", "once").WantProblem(t, 400, "bad_request", "not_applied")
+		put("If-None-Match", "*").WantProblem(t, 400, "bad_request", "not_applied")
+		put("Idempotency-Key", "once", "If-None-Match", "*").Want(t, 200, `{"revision":"r2"}`+"\n")
+	}
+	// The list is no part of the command, so a retry without it is a duplicate.
+	f.Call("PUT", "/v1/kv/k", []byte("a"), "Idempotency-Key", "once", "If-None-Match", "*").
+		Want(t, 200, `{"revision":"r2"}`+"\n")
+}
+
+func TestRequiredHeadersIncludeContentType(t *testing.T) {
+	f := apitest.Start(t)
+	f.Call("POST", "/v1/stacks/s/push", []byte(`{"values":["a"]}`),
+		"Drystone-Requires", "Content-Type").WantProblem(t, 400, "bad_request", "not_applied")
+	for want, headers := range map[string][]string{"true": nil, "": {"Drystone-Timeout", "1s"}} {
+		got := f.Call("GET", "/v1/status", nil, headers...).Header.Get("Drystone-Bare-Request")
+		if got != want {
+			t.Errorf("with the headers %q, Drystone-Bare-Request is %q", headers, got)
 		}
 	}
 }

@@ -1,5 +1,6 @@
 // Calls to the cluster. They go to the node that served the page, and to another member once that is
 // down. Members accept each other's pages only under their advertised addresses.
+import { fetchGuarded } from "./guard.js";
 import { authorization } from "./token.js";
 
 /**
@@ -89,23 +90,45 @@ export async function call(method, path, body, headers = {}) {
   return method === "GET" || headers["Idempotency-Key"] ? send(method, path, body, headers) : reply;
 }
 
+/** Whether the last request for the status has lost even its Content-Type on the way. */
+let dropsHeaders = false;
+
+/**
+ * Lists a write's key and condition in its Content-Type. A node then refuses the write if a proxy
+ * has removed one of them.
+ * @param {Object<string,string>} headers
+ */
+function announce(headers) {
+  const names = ["Idempotency-Key", "If-Match", "If-None-Match"].filter((name) => headers[name]);
+  if (names.length === 0) return headers;
+  const type = headers["Content-Type"] || "text/plain";
+  return { ...headers, "Content-Type": `${type}; drystone-requires=${names.join("+")}` };
+}
+
 /** @type {typeof call} */
 async function send(method, path, body, headers) {
   const began = performance.now();
+  if (dropsHeaders && method !== "GET") {
+    const detail =
+      "A proxy removes the headers of requests, so the write was not sent. Configure the proxy to pass all headers on.";
+    return { status: 400, headers: null, ms: 0, body: { detail, outcome: "not_applied" } };
+  }
+  const isStatus = path === "v1/status";
   const json = body !== undefined && typeof body !== "string" && !(body instanceof Uint8Array);
   const timeoutMs = 1000 * (parseFloat(headers["Drystone-Timeout"]) || 10) + 2000; // a node responds before
   try {
-    const r = await fetch(url(path), {
+    const r = await fetchGuarded(endpoints.current, url(path), {
       method,
       body: json ? JSON.stringify(body) : body,
       cache: "no-store",
       signal: AbortSignal.timeout(timeoutMs),
-      headers: {
-        ...(json ? { "Content-Type": "application/json" } : {}),
+      headers: announce({
+        ...(json || isStatus ? { "Content-Type": "application/json" } : {}),
         ...authorization(),
         ...headers,
-      },
+      }),
     });
+    if (isStatus) dropsHeaders = r.headers.has("Drystone-Bare-Request");
     const bytes = new Uint8Array(await r.arrayBuffer());
     const ms = performance.now() - began;
     return {

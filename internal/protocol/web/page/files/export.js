@@ -1,5 +1,6 @@
 // Saves what a search of the view Data shows, with all its pages, as a file that `drystone import` reads.
 import { failure, url } from "./api.js";
+import { fetchGuarded } from "./guard.js";
 import { html } from "./html.js";
 import { encodeName } from "./names.js";
 import { plural, size } from "./text.js";
@@ -36,7 +37,7 @@ function describeOmissions(headers) {
  * @type {(path:string)=>Promise<{message:string, warning?:string}>}
  */
 async function saveExport(path) {
-  const r = await fetch(url(path), { cache: "no-store", headers: authorization() });
+  const r = await fetchGuarded(url(""), url(path), { cache: "no-store", headers: authorization() });
   if (!r.ok) {
     const body = await r.json().catch(() => null);
     return { message: failure({ status: r.status, headers: r.headers, ms: 0, body }) };

@@ -1,4 +1,5 @@
 // Server-sent events over fetch. EventSource cannot send an Authorization header.
+import { fetchGuarded } from "./guard.js";
 
 const reconnectMs = 2000;
 
@@ -11,7 +12,7 @@ const reconnectMs = 2000;
 
 /**
  * Follows a stream until the returned function is called. It reconnects, and resumes after the last event.
- * @param {string|URL} url
+ * @param {string|URL} url of a route directly below /v1/
  * @param {Object<string,string>} headers gets Last-Event-ID, so that another call can resume
  * @param {Listener} listener
  * @returns {()=>void}
@@ -32,7 +33,10 @@ export function follow(url, headers, listener) {
     }
   };
   const connect = async () => {
-    const r = await fetch(url, { headers, cache: "no-store", signal }).catch(() => null);
+    const node = new URL("..", url);
+    const r = await fetchGuarded(node, url, { headers, cache: "no-store", signal }).catch(
+      () => null,
+    );
     if (r?.ok && r.body) {
       listener.opened?.();
       [id, data] = ["", []]; // of an event that was cut off

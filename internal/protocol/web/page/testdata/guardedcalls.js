@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+
+globalThis.document = { baseURI: "http://node.test/base/" };
+const { call } = await import("./api.js");
+const { setToken } = await import("./token.js");
+
+let now = 1e12;
+Date.now = () => now;
+let respond = () => new Response("{}");
+let sent = [];
+globalThis.fetch = async (url, { headers = {} }) => {
+  sent.push({ path: new URL(url).pathname, headers });
+  return respond();
+};
+
+/** Makes a call, and returns the paths that it has requested. A + marks the token. */
+async function trace(...request) {
+  sent = [];
+  await call(...request);
+  return sent.map(({ path, headers }) => path + (headers.Authorization ? "+" : "")).join(" ");
+}
+
+setToken("secret");
+assert.equal(await trace("GET", "v1/status"), "/base/livez /base/v1/status+");
+assert.equal(await trace("GET", "v1/status"), "/base/v1/status+");
+now += 5000;
+for (const status of [502, 400]) {
+  respond = () => new Response("{}", { status });
+  assert.equal(await trace("GET", "v1/status"), "/base/livez");
+}
+
+setToken("");
+respond = () => new Response("{}");
+await trace("DELETE", "v1/kv/k", undefined, { "Idempotency-Key": "k", "If-Match": '"r1"' });
+assert.equal(
+  sent[0].headers["Content-Type"],
+  "text/plain; drystone-requires=Idempotency-Key+If-Match",
+);
+
+respond = () => new Response("{}", { headers: { "Drystone-Bare-Request": "true" } });
+await trace("GET", "v1/status");
+assert.equal(await trace("PUT", "v1/kv/k", "value"), "");

@@ -1,0 +1,79 @@
+package web
+
+import (
+	"net/textproto"
+	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/gateway"
+)
+
+// A proxy may pass on only the headers that it knows, and a write that has lost If-Match or
+// Idempotency-Key looks like any other write. So our clients list such headers in a parameter of
+// Content-Type, which nearly every proxy passes on:
+//
+//	Content-Type: application/json; drystone-requires=Idempotency-Key+If-Match
+//
+// The header Drystone-Requires takes the same list, so that it can name Content-Type itself.
+// Neither list is part of the command.
+const requiresParameter = "drystone-requires"
+
+// checkRequiredHeaders refuses a write that lacks a header which its client has announced.
+func (x *Exchange) checkRequiredHeaders() bool {
+	for _, contentType := range x.r.Header["Content-Type"] {
+		// A proxy may have joined two headers with a comma.
+		for part := range strings.FieldsFuncSeq(contentType, isParameterEnd) {
+			if list, ok := cutRequires(part); ok && !x.requireHeaders(list) {
+				return false
+			}
+		}
+	}
+	for _, list := range x.r.Header["Drystone-Requires"] {
+		if !x.requireHeaders(list) {
+			return false
+		}
+	}
+	return true
+}
+
+func isParameterEnd(c rune) bool { return c == ';' || c == ',' }
+
+// cutRequires returns the value of a parameter of Content-Type, and whether it is the list of
+// required headers. It allows for a proxy that changes the case, the spaces or the quotes.
+func cutRequires(parameter string) (list string, ok bool) {
+	name, value, _ := strings.Cut(parameter, "=")
+	return strings.Trim(value, "\" \t"), strings.EqualFold(strings.TrimSpace(name), requiresParameter)
+}
+
+// requireHeaders refuses a request that lacks one of the headers in a list.
+func (x *Exchange) requireHeaders(list string) bool {
+	for name := range strings.SplitSeq(list, "+") {
+		name = textproto.CanonicalMIMEHeaderKey(name)
+		if name != "" && x.r.Header[name] == nil {
+			return x.Fail(gateway.Errorf(gateway.CodeBadRequest, "The client has sent the header %s, "+
+				"but a proxy has removed it. Without it, the write could have another effect.",
+				words.Quote(name)).Advise("Configure the proxy to pass all headers on."))
+		}
+	}
+	return true
+}
+
+// withoutRequires returns a Content-Type without the list of required headers, if that is its only
+// parameter.
+func withoutRequires(contentType string) string {
+	media, parameters, _ := strings.Cut(contentType, ";")
+	if _, ok := cutRequires(parameters); ok && !strings.Contains(parameters, ";") {
+		return media
+	}
+	return contentType
+}
+
+// reportBareRequest sets the response header Drystone-Bare-Request if the request lacks two headers
+// that the Go client sends when it identifies a node. It and the dashboard then send no writes,
+// because their proxy would remove the list of required headers too. Content-Type alone would not
+// show that, because some proxies remove it only from requests without a body.
+func (x *Exchange) reportBareRequest() {
+	if x.r.Header["Content-Type"] == nil && x.r.Header["Drystone-Timeout"] == nil {
+		x.w.Header()["Drystone-Bare-Request"] = headerTrue
+	}
+}
