@@ -108,6 +108,7 @@ type reply struct {
 	raw  bool   // the body is a value, not JSON
 
 	expiresInMs uint64 // of a key; 0: never, or not known
+	wasBare     bool   // of a status: the request has arrived without its headers
 
 	stream *responseStream // in place of body, if the call streams; the caller closes it
 }

@@ -29,7 +29,8 @@ func (c *Client) verifyEndpoint(ctx context.Context, e *endpoint, timeout time.D
 func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duration) (
 	*Status, *Error,
 ) {
-	k := &call{method: http.MethodGet, path: "/v1/status"}
+	// The node reports if a proxy has removed the Content-Type: see attempt.dropsHeaders.
+	k := &call{method: http.MethodGet, path: "/v1/status", contentType: jsonType}
 	a := newAttempt(k, e.url, e, attemptPlan{timeout: timeout})
 	r, err := c.exchange(mayDial(ctx), a)
 	if err != nil {
@@ -39,6 +40,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 	if json.Unmarshal(r.body, &s) != nil || s.NodeID == 0 && s.Name == "" || s.Health == "" {
 		return nil, foreignResponse(e.url, r.status)
 	}
+	e.dropsHeaders.Store(r.wasBare)
 	c.pool.measured(e, a.responseTime())
 	return &s, c.pool.learn(e, &s)
 }

@@ -10,13 +10,15 @@ import (
 )
 
 // endpoint is an address of the cluster, and its last results. The pool's lock guards all fields
-// but those of the first group, which never change.
+// but those of the first group, which never change, and dropsHeaders.
 type endpoint struct {
 	url     string
 	given   bool         // by the caller, so its URL is never removed
 	name    string       // the host of url, if that may have several addresses
 	address string       // the one address of name for which this endpoint stands; "": any
 	http    *http.Client // connects to address; nil if that is ""
+
+	dropsHeaders atomic.Bool // the last status request has reached the node without its headers
 
 	node         uint64    // the node that answered there; 0: not known
 	advertised   string    // the address that this node advertised then; "": not known
@@ -275,7 +277,8 @@ func (p *pool) failed(e *endpoint, err *Error) {
 	case codeOverload, codeDraining, codeBootstrapping, codeQuarantined, CodeNotDrystone:
 		e.busy = now.Add(err.retryAfter)
 	}
-	if err.Status != 0 && err.Code != CodeNotDrystone && err.Code != CodeOtherCluster {
+	if err.Status != 0 && err.Code != CodeNotDrystone && err.Code != CodeOtherCluster &&
+		!err.isEndpointUnusable {
 		return
 	}
 	e.member = time.Time{}

@@ -26,6 +26,13 @@ const maxProblemBytes = 1 << 20
 // exchange sends the request of an attempt, unless sendQuickly has, and takes its reply.
 func (c *Client) exchange(ctx context.Context, a *attempt) (reply, *Error) {
 	k := a.call
+	if !a.sends && c.exposesToken(a.url) { // an attempt that sends goes to an identified node
+		ctx, cancel := context.WithDeadline(ctx, a.deadline())
+		defer cancel()
+		if err := c.checkPlainPort(ctx, a.url, a.endpoint); err != nil {
+			return reply{}, err
+		}
+	}
 	switch {
 	case c.isLocal(k):
 		return c.exchangeLocal(ctx, k, a.url, time.Until(a.deadline()))
@@ -33,6 +40,8 @@ func (c *Client) exchange(ctx context.Context, a *attempt) (reply, *Error) {
 		a.sent.rebind(ctx, a.deadline())
 	case ctx.Err() != nil || a.timeout <= 0:
 		return reply{}, unreached(a.url, false, cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	case a.dropsHeaders():
+		return reply{}, headersDropped(a.url)
 	case !c.sendPlain(ctx, a, a.deadline()):
 		return c.exchangeHTTP(ctx, a)
 	}
@@ -49,7 +58,8 @@ func (c *Client) exchange(ctx context.Context, a *attempt) (reply, *Error) {
 // sendQuickly is the start of an attempt on the caller's goroutine, which is all that nearly every
 // call needs. It reports whether a has its result. Otherwise exchange must do the rest.
 func (c *Client) sendQuickly(ctx context.Context, a *attempt) bool {
-	if a.timeout <= 0 || !c.sendPlain(ctx, a, earliest(a.deadline(), a.probeAt())) {
+	if a.timeout <= 0 || a.dropsHeaders() ||
+		!c.sendPlain(ctx, a, earliest(a.deadline(), a.probeAt())) {
 		return false
 	}
 	if conn := a.sent.conn; a.wait > 0 {
@@ -70,10 +80,18 @@ func (c *Client) exchangeHTTP(ctx context.Context, a *attempt) (r reply, err *Er
 	k, endpoint := a.call, a.url
 	body := &upload{attempt: a}
 	body.isTraced.Store(tracesConnections(c.httpFor(a.endpoint).Transport))
+	// The hooks must not refer to c, or a connection could keep a dropped client alive.
+	guardsToken := c.token != "" && ctx.Value(mayDialKey{}) == nil
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { body.isTraced.Store(true) },
 		GotConn: func(got httptrace.GotConnInfo) {
 			body.isTraced.Store(true)
+			// A wrapped transport reconnects by itself, although the port may require TLS by now.
+			if !got.Reused && guardsToken && got.Conn != nil && isPlainAndRemote(endpoint) {
+				body.isUnchecked.Store(true)
+				got.Conn.Close()
+				return
+			}
 			a.gotConnection(got.Conn)
 		},
 	})
@@ -99,7 +117,7 @@ func (c *Client) exchangeHTTP(ctx context.Context, a *attempt) (r reply, err *Er
 		body.close(fault)
 		sent := a.connections.Load() > 0
 		err := unreached(endpoint, sent, fault)
-		err.hasNoConnection = !sent && errors.Is(fault, errNoConnection)
+		err.hasNoConnection = !sent && (errors.Is(fault, errNoConnection) || body.isUnchecked.Load())
 		return reply{}, err
 	}
 	defer body.close(nil)
@@ -159,8 +177,8 @@ func (c *Client) setHeader(a *attempt, set func(name, value string)) {
 	for name, value := range k.headers {
 		set(name, value)
 	}
-	if k.contentType != "" {
-		set("Content-Type", k.contentType)
+	if contentType := k.announcedType(); contentType != "" {
+		set("Content-Type", contentType)
 	}
 	if k.key != "" {
 		set("Idempotency-Key", QuoteKey(k.key))
@@ -208,6 +226,8 @@ func (r *reply) setField(name, value string) bool {
 	switch name {
 	case "Content-Type":
 		r.raw = strings.HasPrefix(value, bytesType) // a proxy may add a charset
+	case "Drystone-Bare-Request":
+		r.wasBare = value == "true"
 	case "Drystone-Expires-In-Ms":
 		r.expiresInMs = number()
 	case "Drystone-Index":

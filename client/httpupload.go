@@ -18,6 +18,8 @@ type upload struct {
 	body     []byte
 	isTraced atomic.Bool // the transport reports its connections, through package httptrace
 
+	isUnchecked atomic.Bool // the client has closed a new connection before it carried the token
+
 	mu       sync.Mutex
 	isClosed bool
 	copies   int32 // how often the transport has begun to read the body

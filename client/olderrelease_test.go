@@ -43,7 +43,7 @@ func TestUniqueJobAtOlderRelease(t *testing.T) {
 					t.Errorf("got %v, want %v", err, test.want)
 				}
 				for _, r := range append(first.requests(), second.requests()...) {
-					if r.header.Get("Content-Type") != "application/json" ||
+					if !strings.HasPrefix(r.header.Get("Content-Type"), "application/json;") ||
 						!strings.Contains(r.body, `"unique":"name"`) {
 						t.Errorf("an older node would accept %+v", r)
 					}

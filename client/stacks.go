@@ -53,6 +53,7 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	} else {
 		job := jobFields{}.withGroup(o.Group, o.GroupConcurrency)
 		k.body, k.contentType = pushBody(values, o.End, job), "application/json"
+		k.headers = requiresType
 	}
 	var out Pushed
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
@@ -64,7 +65,8 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 func jsonPush(stack string, values [][]byte, o PushOptions, job jobFields) call {
 	k := call{
 		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
-		body: pushBody(values, o.End, job.withGroup(o.Group, o.GroupConcurrency)),
+		body:    pushBody(values, o.End, job.withGroup(o.Group, o.GroupConcurrency)),
+		headers: requiresType,
 	}
 	if o.MustExist {
 		k.query = url.Values{"create": {"false"}}

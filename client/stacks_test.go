@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -192,8 +193,12 @@ func TestMethods(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 			r := n.requests()[0]
+			kind := c.kind
+			if r.method != http.MethodGet {
+				kind = cmp.Or(kind, textType) + requiresParameter + "Idempotency-Key"
+			}
 			if r.method != c.method || r.uri != c.uri || r.body != c.body ||
-				r.header.Get("Content-Type") != c.kind {
+				r.header.Get("Content-Type") != kind {
 				t.Errorf("sent %s %s %q %q", r.method, r.uri, r.header.Get("Content-Type"), r.body)
 			}
 			if keyed := r.header.Get("Idempotency-Key") != ""; keyed == (r.method == http.MethodGet) {

@@ -274,6 +274,9 @@ func (w *watch) receive(
 	defer cancel()
 	silence := time.AfterFunc(timeout, cancel)
 	defer silence.Stop()
+	if err := w.client.checkPlainPort(ctx, endpoint, e); err != nil {
+		return err
+	}
 	target := endpoint + "/v1/watch?" + query.Encode()
 	resumed := w.last
 	if resumed != "" {
