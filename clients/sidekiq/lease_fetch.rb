@@ -54,6 +54,8 @@ class LeaseFetch < Sidekiq::BasicFetch
   # After an expired lease, a job waits for a random, growing time. That separates a job that kills
   # its worker from the jobs that ran beside it.
   JOB_BACKOFF = { backoff_ms: 1000, max_backoff_ms: 600_000 }.freeze
+  # With this type, a node refuses a request whose idempotency key a proxy has removed.
+  KEYED_TYPE = "application/json; drystone-requires=Idempotency-Key"
   UNUSED_LEASE = 2**52
   DEV_CLUSTER = "127.0.0.1:12380,127.0.0.1:22380,127.0.0.1:32380"
 
@@ -585,12 +587,52 @@ class LeaseFetch < Sidekiq::BasicFetch
 
     private
 
-    def headers(key) = key ? @headers.merge("Idempotency-Key" => key) : @headers
+    def headers(key)
+      key ? @headers.merge("Idempotency-Key" => key, "Content-Type" => KEYED_TYPE) : @headers
+    end
 
     def leave(node, error)
       @endpoint_error = error if error.is_a?(EndpointError)
       node.close_idle_connections # A load balancer may then choose another node.
       @mutex.synchronize { @nodes.rotate! if @nodes.first == node }
+    end
+  end
+
+  # A connection that sends no token unencrypted to a port that requires TLS, as it would if
+  # DRYSTONE_CA was forgotten. Net::HTTP reconnects by itself, and the node may have restarted with
+  # TLS by then, so each connect begins with a request without the token.
+  class Connection < Net::HTTP
+    LOOPBACK = /\A(localhost|127\.[0-9.]+|::1)\z/
+
+    # The path of /livez, if the requests have a token.
+    attr_writer :check_path
+
+    private
+
+    def connect
+      check_plain_port if @check_path && !use_ssl? && !LOOPBACK.match?(address)
+      super
+    end
+
+    def check_plain_port
+      response = request_without_token
+      status = response.code.to_i
+      return if accepts_plain?(status, response["Location"].to_s)
+
+      message = "http://#{address}:#{port}: status #{status}: #{response.body.to_s[0, 200].inspect}"
+      raise NotAppliedError, message if [408, 429].include?(status) || status >= 500
+
+      raise EndpointError, "#{message}. If the port requires TLS, set DRYSTONE_CA."
+    end
+
+    def request_without_token
+      timeouts = { open_timeout:, read_timeout: open_timeout, max_retries: 0 }
+      Net::HTTP.start(address, port, nil, **timeouts) { _1.get(@check_path) }
+    end
+
+    # A proxy may hide /livez, or require a login for it. Its 502 reveals nothing about the node.
+    def accepts_plain?(status, location)
+      status < 400 ? !location.start_with?("https:") : [401, 403, 404].include?(status)
     end
   end
 
@@ -613,7 +655,8 @@ class LeaseFetch < Sidekiq::BasicFetch
 
     def post(path, body, headers, timeout)
       connection = take_connection(timeout)
-      reply = parse(exchange(connection, @url.path.chomp("/") + path, body, headers))
+      connection.check_path = "#{prefix}/livez" if headers.key?("Authorization")
+      reply = parse(exchange(connection, prefix + path, body, headers))
       @mutex.synchronize { @idle.push(connection) }
       reply
     ensure
@@ -626,6 +669,8 @@ class LeaseFetch < Sidekiq::BasicFetch
 
     private
 
+    def prefix = @url.path.chomp("/")
+
     def take_connection(timeout)
       connection = @mutex.synchronize { @idle.pop } || new_connection
       connection.open_timeout = [timeout, TIMEOUT_SECONDS].min
@@ -634,7 +679,7 @@ class LeaseFetch < Sidekiq::BasicFetch
     end
 
     def new_connection
-      connection = Net::HTTP.new(@url.hostname, @url.port, nil)
+      connection = Connection.new(@url.hostname, @url.port, nil)
       connection.use_ssl = @url.scheme == "https"
       connection.cert_store = @certificates
       connection.keep_alive_timeout = 15
@@ -647,7 +692,7 @@ class LeaseFetch < Sidekiq::BasicFetch
         connection.start unless connection.started?
         connection.post(path, body, headers)
       end
-    rescue QuietError
+    rescue QuietError, EndpointError, NotAppliedError
       raise
     rescue StandardError => e
       raise connection_error(e, connection.started?)

@@ -26,6 +26,8 @@ from typing import Any
 LEASE_SECONDS = 30  # The job of a crashed worker is retried after this time.
 POLL_SECONDS = 10  # Each empty poll writes a log entry, and a stop waits for the poll.
 MAX_DELIVERIES = 20  # A job that has failed this often becomes a dead letter.
+# With this type, a node refuses a request whose key a proxy has removed.
+KEYED_TYPE = "application/json; drystone-requires=Idempotency-Key"
 
 endpoints = collections.deque(os.environ["DRYSTONE_ENDPOINTS"].split(","))
 tls = ssl.create_default_context(cafile=os.environ.get("DRYSTONE_CA") or None)
@@ -34,6 +36,19 @@ stopping = False
 
 class LeaseLostError(Exception):
     """The lease has ended, so another worker may be running the job."""
+
+
+def check_plain_port(endpoint: str) -> None:
+    """Raise OSError if the token could cross the network unencrypted to a port with TLS."""
+    url = urllib.parse.urlsplit(endpoint)
+    if url.scheme == "http" and url.hostname not in ("localhost", "127.0.0.1", "::1"):
+        try:
+            with urllib.request.urlopen(endpoint + "/livez", timeout=4, context=tls) as response:
+                if response.url.startswith("https:"):
+                    raise OSError("the endpoint redirects to https://")
+        except urllib.error.HTTPError as error:
+            if error.code not in (401, 403, 404):  # A proxy may hide the route.
+                raise
 
 
 def post(path: str, body: dict[str, Any], key: str = "") -> Any:
@@ -45,11 +60,14 @@ def post(path: str, body: dict[str, Any], key: str = "") -> Any:
     began = time.monotonic()
     backoff = 0.05
     while not stopping or time.monotonic() < began + LEASE_SECONDS:
-        keyed = {"Idempotency-Key": key} if key else {}
-        url = endpoints[0] + path
+        keyed = {"Idempotency-Key": key, "Content-Type": KEYED_TYPE} if key else {}
+        endpoint = endpoints[0]
+        url = endpoint + path
         request = urllib.request.Request(url, json.dumps(body).encode(), headers | keyed)
         try:
             try:
+                if token:  # Each request opens a connection, and the node may have restarted.
+                    check_plain_port(endpoint)
                 with urllib.request.urlopen(request, timeout=timeout, context=tls) as response:
                     return json.load(response)
             except urllib.error.HTTPError as response:

@@ -15,7 +15,10 @@ class EnqueueTest(TestCase):
         [push] = self.node.requests
         self.assertEqual(push.path, "/v1/stacks/a%2Fb%20%3F%C3%A9/push")
         self.assertEqual(push.body, '{"to":["é",null]}'.encode())
-        self.assertEqual(push.headers["Content-Type"], "application/octet-stream")
+        self.assertEqual(
+            push.headers["Content-Type"],
+            "application/octet-stream; drystone-requires=Idempotency-Key",
+        )
         self.assertEqual(push.query, {})
 
     def test_queue_can_be_pickled_as_multiprocessing_does(self):

@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import http.client
+import ipaddress
 import os
 import re
 import socket
@@ -34,6 +35,15 @@ class Attempt:
     interrupt: Interrupt | None = None  # ends the wait for the response with Interrupted
     has_begun_upload: bool = False  # The endpoint has asked for a large body.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
+
+
+class PlainRefusedError(Exception):
+    """An endpoint has not shown that it serves plain HTTP, so the request was not sent."""
+
+    def __init__(self, status: int, content: bytes) -> None:
+        super().__init__(status, content)
+        self.status = status
+        self.content = content
 
 
 class Packet(bytes):
@@ -84,8 +94,8 @@ class Pool:
         self.tls = load_tls(settings) if uses_tls else None
 
     def send(self, endpoint: Endpoint, attempt: Attempt) -> tuple[int, bytes]:
-        """Return the response's status and body, or raise OSError or HTTPException."""
-        sock = self.take(endpoint) or self.connect(endpoint, attempt.timeout - attempt.wait)
+        """Return the status and the body, or raise OSError, HTTPException or PlainRefusedError."""
+        sock = self.take(endpoint) or self.connect_checked(endpoint, attempt.timeout - attempt.wait)
         is_reusable = False
         try:
             sock.settimeout(attempt.timeout)
@@ -122,6 +132,31 @@ class Pool:
                     return connection.sock
                 connection.sock.close()
         return None
+
+    def connect_checked(self, endpoint: Endpoint, timeout: float) -> socket.socket:
+        """Return a new connection on which the token may be sent, or raise PlainRefusedError.
+
+        If DRYSTONE_CA was forgotten, the port may require TLS, and must not get the token
+        unencrypted. Each connection is checked, because a node may restart with TLS.
+        """
+        sock = self.connect(endpoint, timeout)
+        if not self.settings.token or endpoint.uses_tls or is_loopback(endpoint.host):
+            return sock
+        try:
+            head = f"GET {endpoint.prefix}/livez HTTP/1.1\r\nHost: {endpoint.authority}\r\n\r\n"
+            sock.sendall(head.encode())
+            with http.client.HTTPResponse(sock, method="GET") as response:
+                response.begin()
+                content = response.read()
+            if not accepts_plain(response):
+                raise PlainRefusedError(response.status, content)
+        except BaseException:
+            sock.close()
+            raise
+        if not response.will_close:
+            return sock
+        sock.close()
+        return self.connect(endpoint, timeout)
 
     def connect(self, endpoint: Endpoint, timeout: float) -> socket.socket:
         sock = socket.create_connection((endpoint.host, endpoint.port), timeout)
@@ -190,6 +225,24 @@ class Pool:
         if not self.settings.token:
             return Packet(head.encode() + rest)
         return Packet(f"{head}Authorization: Bearer {self.settings.token}\r\n".encode() + rest)
+
+
+def is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+def accepts_plain(response: http.client.HTTPResponse) -> bool:
+    """Report whether a response to /livez shows that its port serves plain HTTP.
+
+    A proxy may hide that route, or require a login for it. A port that requires TLS responds with
+    400 or a redirect, and a proxy's 502 reveals nothing about the node.
+    """
+    if response.status >= 400:
+        return response.status in (401, 403, 404)
+    return not response.getheader("Location", "").startswith("https:")
 
 
 def read_plain_success(response: http.client.HTTPResponse) -> bytes | None:
