@@ -98,7 +98,8 @@ type part struct {
 	stopping    stopping
 	seen        view // what the checker saw last
 
-	wastes map[raft.NodeID]*waste // by follower
+	wastes    map[raft.NodeID]*waste // by follower
+	forwarded uint64                 // the highest number of a batch that it has forwarded
 
 	pendingReads pendingReads
 	hasGranted   bool          // the engine's last Ready has ended a round of reads

@@ -221,6 +221,7 @@ func (h *server) send(to raft.NodeID, m wire.Message) {
 		h.world.sayNarrow(p, m)
 		return
 	}
+	h.recordForward(m.Peer)
 	h.world.say(p)
 	h.remember(p, m.Peer)
 }

@@ -64,6 +64,7 @@ type narrowPeer struct {
 	isProbed  bool              // the trial has broken the leader's connection to it
 	batch     uint64            // the number of its large batch; 0: it has sent none
 	mayResend bool              // one of its batches was refused, or lost before the trial
+	mayFill   bool              // it may resend its large batch once, to fill a gap in the log
 
 	watch    wire.EntryWatch // watches its entry connection from the leader
 	bulkSent uint64
@@ -278,11 +279,25 @@ func (w *world) countLargeBatch(from *server, m api.Forward) (isLarge bool) {
 	case peer.batch == 0:
 		w.reach(markLargeBatch)
 		peer.batch = number
+		// If later batches were forwarded before the trial, this is a copy of a lost batch. The log may
+		// have skipped the later ones, which justifies one more copy (replica/origin.go: fillGap).
+		peer.mayFill = from.forwarded > number
 		return true
 	case number < peer.batch:
 		peer.mayResend = true // an earlier batch was lost, so later ones must be resent
+	case number == peer.batch && peer.mayFill:
+		peer.mayFill = false
 	case number == peer.batch && !peer.mayResend:
 		from.fail(narrowLink, "forwards batch %d again, although it is only slow", number)
 	}
 	return false
+}
+
+// recordForward records the number of a batch that this node forwards outside the trial. It ignores
+// all other messages.
+func (h *server) recordForward(m api.PeerMessage) {
+	if forward, isForward := m.(api.Forward); isForward {
+		_, _, number := api.BatchName(forward.Batch)
+		h.forwarded = max(h.forwarded, number)
+	}
 }
