@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -73,5 +75,47 @@ func testNoEarlyPromotion(t *testing.T, compacted bool) {
 			role := c.Nodes[2].status().Role
 			return role == "follower" || role == "leader"
 		})
+	})
+}
+
+// TestFullVotersAreReplaced: if all voters refuse writes, a replacement is promoted, whether it has
+// more space or is as full as they are.
+func TestFullVotersAreReplaced(t *testing.T) {
+	for name, isFull := range map[string]bool{"with space": false, "full too": true} {
+		t.Run(name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := fullCluster(t)
+				id := c.Follower()
+				holder := c.Nodes[id].status().Incarnation
+				c.Stop(id)
+				for _, n := range c.Nodes {
+					fillMemory(n)
+				}
+				replace := api.AdminRequest{Op: api.AdminReplace, Node: id, Incarnation: holder}
+				if r := c.Nodes[c.Leader()].Administer(t.Context(), replace); r.Code != "" {
+					t.Fatalf("the replacement ends with %q %s", r.Code, r.Detail)
+				}
+				c.mems[id] = disk.NewMem(id)
+				c.Start(id)
+				n := c.Nodes[id]
+				poll.Eventually(t, "the node joins", func() bool { return n.status().Role == "learner" })
+				poll.Eventually(t, "the learner is promoted", func() bool {
+					if isFull {
+						fillMemory(n) // each time, because the cluster's settings cause a new measurement
+					}
+					role := n.status().Role
+					return role == "follower" || role == "leader"
+				})
+			})
+		})
+	}
+}
+
+// fillMemory makes a node refuse writes, as if its heap were full.
+func fillMemory(n *Node) {
+	m := n.joined()
+	m.space.with(func(s *host.DiskSpace) {
+		m.heapFull = true
+		m.reportSpace(s)
 	})
 }

@@ -67,6 +67,9 @@ var (
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
 		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
 			"version. Writes are not affected")
+	LearnerFull = declare("learner_full", advisory,
+		"A [new node](lost-nodes.md#add-or-remove-a-node) is not promoted, because its disk or "+
+			"memory is full. Give it more space, or remove it")
 	RepeatedSnapshots = declare("repeated_snapshots", advisory,
 		"A follower needs one snapshot after another, because "+
 			"[too much is written](../guides/service-disk.md#operating-it) while it receives and loads "+

@@ -55,9 +55,9 @@ with both flags asks to join by itself, and needs no command.`,
 		&cobra.Command{
 			Use: "promote N", Short: "Promote learner or non-voter N to a voter",
 			Long: `Promote node N to a voter now. This fails if the node has not caught up with
-the log. Without this command, the leader promotes a learner automatically once
-it has caught up, and never promotes a non-voter. A promoted node stays a voter,
-even if it is restarted with --non-voter.`,
+the log, or has no space for writes. Without this command, the leader promotes a
+learner automatically once it has caught up, and never promotes a non-voter. A
+promoted node stays a voter, even if it is restarted with --non-voter.`,
 			Args: cli.ExactArgs("N"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return changeMember(g, c, args[0], "node %d is now a voter", func(ctx context.Context,

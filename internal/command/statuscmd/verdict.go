@@ -147,6 +147,9 @@ func (n *NodeView) formatLearner() string {
 	case n.isDown():
 		return fmt.Sprintf("node %d is an unreachable learner%s, which does not affect the majority",
 			n.ID, behind)
+	case n.Status != nil && n.Status.Health == api.HealthDiskFull:
+		return fmt.Sprintf("node %d is a learner%s, and its disk is full: it becomes a voter once it "+
+			"has space and has caught up", n.ID, behind)
 	}
 	return fmt.Sprintf("node %d is a learner%s: it becomes a voter once it has caught up", n.ID,
 		behind)

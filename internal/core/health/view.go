@@ -46,6 +46,8 @@ type View struct {
 	// Successor is a running cluster that was restored or recovered from this node's cluster.
 	Successor string
 
+	FullLearners []raft.NodeID // see host.Host.FullLearners
+
 	Restoring bool          // the applier is loading a received snapshot
 	Outrun    []raft.NodeID // see host.Host.OutrunFollowers
 
@@ -150,6 +152,7 @@ func (v *View) Status() api.Status {
 	s.Joint = len(r.Members.Next) > 0
 	s.Members = append(s.Members, v.Members(r.Members)...)
 	v.addNonVoterWarning(&s)
+	v.addLearnerWarning(&s)
 	v.addOutrunWarning(&s)
 	v.addListedWarning(&s)
 	v.addOtherClusterWarning(&s)

@@ -24,6 +24,7 @@ type change struct {
 	obstacle  *members.Refusal  // the last transient refusal that has made the change wait
 	waitUntil uint64            // ms; from then on, a transient refusal is final
 	proposed  raft.Members      // the new configuration, once it has been proposed
+	required  raft.Index        // see members.Facts.Required; 0 until the change is first decided
 
 	// waitsSince is the configuration that was in force when this change, a dismissal (the removal or
 	// replacement of a member), began to wait. It is nil if the change has not waited.
@@ -69,7 +70,7 @@ func (h *Host) beginChange(p adminPromise, q api.AdminRequest) {
 	case q.Op == api.AdminAdd && q.Peer != "":
 		c.probe(h)
 	case q.Op == api.AdminPromote: // a healthy learner reports within an election timeout
-		c.waitUntil = h.now + min(2*h.config.Clock.Election, (c.until-h.now)/2)
+		c.waitUntil = h.now + min(promotionWaitMs+2*h.config.Clock.Election, (c.until-h.now)/2)
 	case members.IsDismissal(q): // stop waiting early, so that a refusal arrives before the deadline
 		c.waitUntil = c.until - min((c.until-h.now)/5, maxReplyMs)
 	}
@@ -212,7 +213,10 @@ func (c *change) propose(h *Host) {
 	if !isSettled(&s) || !s.CommittedTerm {
 		return
 	}
+	c.required = cmp.Or(c.required, s.Commit)
 	facts := h.facts()
+	facts.Required = c.required
+	facts.Full = h.tooFullToVote(&s)
 	facts.Available, facts.KnowsUnavailable = h.availableVoters(&s, raft.NodeID(c.request.Node))
 	next, refusal := members.Decide(c.request, facts)
 	if c.waitsSince != nil {

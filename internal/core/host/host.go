@@ -41,6 +41,7 @@ type Host struct {
 	comparison  comparison
 	preparation preparation // of the last planned transfer
 	voters      voterWatch
+	learners    learnerWatch
 	reach       reachWatch
 
 	stop      stopState

@@ -31,7 +31,9 @@ func (h *Host) tendMembers() {
 	h.observeVoters(&s)
 	h.advanceStop(&s)
 	h.replica.Agree(s.Members, standing.Version)
-	due := h.promoter.Due(s, h.inForce.Roster, h.now, h.config.Clock, h.replica.ReportedAt)
+	h.observeLearners(&s)
+	due := h.promoter.Due(
+		s, h.inForce.Roster, h.now, h.config.Clock, h.wouldBeAvailable, h.replica.ReportedAt)
 	if h.inUpkeep || s.Role != raft.Leader {
 		return
 	}

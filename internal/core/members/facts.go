@@ -17,6 +17,11 @@ type Facts struct {
 	// QuietTicks is the longest silence, in ticks, after which a follower still counts as responding.
 	QuietTicks int
 	Applied    []raft.NodeID // the learners that have caught up: see Promoter.HasApplied
+	Full       []raft.NodeID // the learners that lack the space to become voters
+
+	// Required is the commit index at the time when the request was first decided. A learner must have
+	// that entry to be promoted. The index is fixed, so that a learner reaches it under load too.
+	Required raft.Index
 
 	Available []raft.NodeID // the voters that can acknowledge a write now: see health.Tracker
 	// KnowsUnavailable is set once this node has led for long enough to trust Available. Before that,

@@ -8,20 +8,28 @@ import (
 )
 
 // promoteLag is how many entries a learner may lack and still count as caught up. Under load, some
-// entries are always in flight.
+// entries are always in flight. They may be large, so this bound alone does not allow a promotion.
 const promoteLag = 200
 
 // promote makes a learner a voter. If a learner that lags became a voter, every write would wait
-// for it as soon as another voter is down.
+// for it as soon as another voter is down, or at once in a cluster of two.
 func promote(node uint64, c *Configuration, f *Facts) (*Configuration, *Refusal) {
 	id := raft.NodeID(node)
+	progress, _ := progressOf(&f.Raft, id)
 	switch {
 	case c.IsVoter(id):
 		return nil, nil
 	case !IsMember(c.Members, node):
 		return nil, Refuse(api.CodeNoSuchMember, "node %d is not a member", node)
+	case slices.Contains(f.Full, id) && f.responds(id):
+		return nil, Refuse(api.CodeLearnerBehind, "node %d has no space left on its disk or in its "+
+			"memory, and is not promoted, because as a voter it could stop all writes. Give it more "+
+			"space, or remove it", node)
 	case !CaughtUp(f.Raft, id, f.QuietTicks):
 		return nil, refuseLagging(c, id, "has not caught up with the log, or is not responding")
+	case progress.Match < f.Required:
+		refusal := refuseLagging(c, id, "has not received all committed entries yet")
+		return nil, refusal.transientIf(true)
 	case !slices.Contains(f.Applied, id):
 		// The learner's next report is due within an election timeout.
 		refusal := refuseLagging(c, id, "has received the log, but has not applied it yet")
@@ -57,10 +65,11 @@ func CaughtUp(s raft.Status, id raft.NodeID, quiet int) bool {
 		p.State == raft.ProgressReplicate && p.Match+promoteLag >= s.LastIndex
 }
 
-// Promoter decides when a learner becomes a voter: it has caught up with the leader's log, and has
-// stayed so for an election timeout (thesis §4.2.1). It must also have reported to the leader
-// since, which shows that it has applied that log. Until then it accepts only as many entries
-// as fit in its memory, and could stall a majority that needs it.
+// Promoter decides when a learner becomes a voter: it has caught up with the leader's log, would be
+// available as a voter, and has stayed so for an election timeout (thesis §4.2.1). It must also
+// have reported to the leader since, which shows that it has applied that log, and still has space.
+// Until then it accepts only as many entries as fit in its memory, and could stall a majority that
+// needs it.
 //
 // A non-voter is never due. It is tracked all the same, because an operator may promote it.
 type Promoter struct {
@@ -70,7 +79,8 @@ type Promoter struct {
 // Due returns a learner to be promoted now; 0: there is none. A leader calls it at each tick. now
 // is monotonic, in ms, and so is the time of a member's last report.
 func (p *Promoter) Due(
-	s raft.Status, r Roster, now uint64, c Clock, reportedAt func(raft.NodeID) uint64,
+	s raft.Status, r Roster, now uint64, c Clock,
+	wouldBeAvailable func(raft.NodeID) bool, reportedAt func(raft.NodeID) uint64,
 ) (due raft.NodeID) {
 	before := p.since
 	p.since = nil
@@ -78,7 +88,7 @@ func (p *Promoter) Due(
 		return 0
 	}
 	for _, id := range s.Members.Learners {
-		if !CaughtUp(s, id, c.Quiet) {
+		if !CaughtUp(s, id, c.Quiet) || !wouldBeAvailable(id) {
 			continue
 		}
 		since, known := before[id]

@@ -21,16 +21,16 @@ func TestPromoter(t *testing.T) {
 		{260, 990, 0}, {270, 990, 4},
 	} {
 		learner.Match = step.match
-		if got := p.Due(s, nil, step.now, clock, reported(step.now)); got != step.want {
+		if got := p.Due(s, nil, step.now, clock, always, reported(step.now)); got != step.want {
 			t.Errorf("at %d ms, with %d of %d entries: %d, want %d", step.now, step.match, s.LastIndex,
 				got, step.want)
 		}
 	}
-	if got := p.Due(s, nil, 900, clock, reported(170)); got != 0 {
+	if got := p.Due(s, nil, 900, clock, always, reported(170)); got != 0 {
 		t.Errorf("%d is promoted without a report since it caught up", got)
 	}
 	s.Role = raft.Follower
-	if got := p.Due(s, nil, 1000, clock, reported(1000)); got != 0 {
+	if got := p.Due(s, nil, 1000, clock, always, reported(1000)); got != 0 {
 		t.Errorf("a follower promotes %d", got)
 	}
 }
@@ -45,8 +45,8 @@ func TestPromoterAfterReconnect(t *testing.T) {
 		learner.Match = match
 		var p Promoter
 		clock := Clock{Election: 100, Quiet: 30}
-		p.Due(s, nil, 0, clock, reported(0))
-		if got := p.Due(s, nil, 100, clock, reported(100)); got != want {
+		p.Due(s, nil, 0, clock, always, reported(0))
+		if got := p.Due(s, nil, 100, clock, always, reported(100)); got != want {
 			t.Errorf("with %d of %d entries: %d, want %d", match, s.LastIndex, got, want)
 		}
 	}
@@ -58,7 +58,7 @@ func TestNonVoterIsPromotedOnlyOnRequest(t *testing.T) {
 	s.Progress[2].Match = s.LastIndex
 	var p Promoter
 	for _, now := range []uint64{0, 100, 100_000} {
-		if due := p.Due(s, r, now, Clock{Election: 100, Quiet: 30}, reported(now)); due != 0 {
+		if due := p.Due(s, r, now, Clock{Election: 100, Quiet: 30}, always, reported(now)); due != 0 {
 			t.Errorf("at %d ms, node %d is due", now, due)
 		}
 	}
@@ -66,6 +66,27 @@ func TestNonVoterIsPromotedOnlyOnRequest(t *testing.T) {
 		t.Error("an operator could not promote it either")
 	}
 }
+
+// TestPromoterWaitsForAvailability: the election timeout and the learner's report count only from
+// the time when it would be available as a voter.
+func TestPromoterWaitsForAvailability(t *testing.T) {
+	s, _ := aLeader()
+	s.Progress[2].Match = 990
+	clock := Clock{Election: 100, Quiet: 30}
+	var p Promoter
+	for _, step := range []struct {
+		now         uint64
+		isAvailable bool
+		want        raft.NodeID
+	}{{0, false, 0}, {500, false, 0}, {510, true, 0}, {609, true, 0}, {610, true, 4}} {
+		isAvailable := func(raft.NodeID) bool { return step.isAvailable }
+		if got := p.Due(s, nil, step.now, clock, isAvailable, reported(step.now)); got != step.want {
+			t.Errorf("at %d ms: %d, want %d", step.now, got, step.want)
+		}
+	}
+}
+
+func always(raft.NodeID) bool { return true }
 
 func reported(at uint64) func(raft.NodeID) uint64 {
 	return func(raft.NodeID) uint64 { return at }

@@ -26,7 +26,8 @@ import (
 //	ROLE         voter, learner, non-voter, dismissed or vacant
 //	in the log   name=NAME, at=ADDRESS, confirmed, promoted; founder=ADDRESS is in the identity
 //	contact      announces=NAME, advertises=ADDRESS, disconnected; never-met has no contact at all
-//	progress     silent, unheard (by a new leader), lags, unapplied; down is disconnected and silent
+//	progress     silent, unheard (by a new leader), lags, in-transit, unapplied, full; down is
+//	             disconnected and silent
 //
 // A request is its operation, with any of id=, incarnation=, peer=, name=, supports=, non-voter and
 // waiting. It prints the refusal, or the entries that would change. `news` prints Facts.News.
@@ -114,6 +115,7 @@ func parseFacts(input string, args flags) *Facts {
 		Raft:       raft.Status{ID: 1, Role: raft.Leader, LastIndex: 1000},
 		Rules:      LeaderRules(version, args.number("required", version)),
 		QuietTicks: 30,
+		Required:   980,
 
 		KnowsUnavailable: !args.has("new-leader"),
 	}
@@ -167,10 +169,15 @@ func addMember(f *Facts, e Entry, has flags) {
 		p.Match = 0
 	case has.has("lags"):
 		p.Match = 10
+	case has.has("in-transit"):
+		p.Match = 900
 	}
 	f.Raft.Progress = append(f.Raft.Progress, p)
 	if has.has("voter") && p.QuietTicks == 0 && p.Match == 990 {
 		f.Available = append(f.Available, id)
+	}
+	if has.has("full") {
+		f.Full = append(f.Full, id)
 	}
 	if !has.has("unapplied") {
 		f.Applied = append(f.Applied, id)

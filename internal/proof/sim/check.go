@@ -112,6 +112,7 @@ type view struct {
 	inForce  *configuration
 	backed   int64                     // the last tick at which it had a majority, or needed none
 	replies  map[raft.NodeID]peerReply // the last reply of each follower
+	isFull   map[*record]bool          // by the last report of each directory
 }
 
 func newChecker(w *world) checker {

@@ -93,6 +93,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 	if leads {
 		c.checkNames(h, f)
 		c.caughtUp(h, f, e.Index)
+		c.checkFitToVote(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
 		c.sparesConnected(h, f)
 		c.checkNonVoterVersion(h, f)

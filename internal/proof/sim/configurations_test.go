@@ -44,6 +44,17 @@ func TestMembershipNotices(t *testing.T) {
 		log := &h.record.handed
 		w.check.decide(h, raft.Position{Index: log.last(), Term: log.lastTerm()})
 	}
+	// promote makes the follower f a learner, and checks its promotion.
+	promote := func(w *world, l, f *server) {
+		others := slices.DeleteFunc([]raft.NodeID{1, 2, 3}, func(id raft.NodeID) bool {
+			return id == f.id
+		})
+		put(l, change(w, func(m *raft.Members, _ *members.Roster) {
+			m.Voters = others
+			m.Learners = []raft.NodeID{f.id}
+		}))
+		w.check.checkFitToVote(l, w.check.first, l.record.handed.last()+1)
+	}
 	for name, c := range map[string]struct {
 		property string
 		sabotage func(w *world, l, f *server)
@@ -98,6 +109,16 @@ func TestMembershipNotices(t *testing.T) {
 			put(l, change(w, func(m *raft.Members, _ *members.Roster) {
 				m.Voters, m.Next = others, []raft.NodeID{1, 2, 3}
 			}))
+		}},
+		"one that lacks old entries counts": {fitToVote, func(w *world, l, f *server) {
+			f.record.durable.terms = nil
+			f.record.durable.base = 1
+			w.now += copiedWithin
+			promote(w, l, f)
+		}},
+		"one that is full counts": {fitToVote, func(w *world, l, f *server) {
+			l.recordSpace(f.record, api.ReadAsk{Space: api.SpaceLow})
+			promote(w, l, f)
 		}},
 		"the rest is down": {enoughLeft, func(w *world, l, f *server) {
 			l.ticks += int64(w.plan.raft.ElectionTicks) + latelySlack + 1

@@ -77,6 +77,8 @@
 //     removal or replacement has begun), the others can commit without it.
 //   - Log Decides: a node uses the latest configuration of its snapshot and log.
 //   - Caught Up First: a learner becomes a voter only when it has nearly the whole log.
+//   - Fit To Vote: a new voter has the entry that admitted it, and all entries that were committed
+//     10 s ago. It has space for writes, unless the other voters lack that too.
 //   - Non-Voters: a member that joined as a non-voter stays one, also when it is replaced or
 //     repaired, until an operator promotes it; no flag changes a member's role, and there are no
 //     non-voters before cluster version 7.

@@ -35,6 +35,7 @@ func (p *plan) applyFocus(r *random, o Options) {
 	p.mixed, p.slowLinks, p.weighed, p.trials = false, false, false, false
 	p.saveMean, p.reads = min(p.saveMean, 20*ms), min(p.reads, 200_000)
 	p.maxInflight = 64 << 20 // a small limit would admit just one blocked request, and no large value
+	p.smallDisks = false
 	f := focuses[turn/2-1]
 	p.focus = f.name
 	f.apply(p, r)
@@ -131,11 +132,16 @@ func (p *plan) focusOnRepairs(*random) {
 	p.setClients(3, 20)
 }
 
-// focusOnJoiners has new members copy a long log entry by entry.
-func (p *plan) focusOnJoiners(*random) {
+// focusOnJoiners has new members copy a long log entry by entry, in some seeds onto disks that
+// are too small.
+func (p *plan) focusOnJoiners(r *random) {
 	p.every = faultRates{faultTransfer: 12 * second}
 	p.churn, p.echo, p.snapEntries, p.snapBytes = 2*second, true, 100_000, 1<<30
 	p.raft.MaxAppendBytes, p.raft.MaxInflight, p.raft.TrailingBytes = 1, 1, 1<<20
 	p.delayMin, p.delayMean, p.writeMean, p.waits = ms, 300, ms, 0
 	p.setClients(8, 30)
+	p.smallDisks = r.below(2) == 0
+	if p.smallDisks {
+		p.segmentBytes = 16 << 10
+	}
 }

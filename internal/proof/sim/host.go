@@ -260,6 +260,7 @@ func (p packet) arrives() {
 	}
 	w.trace.message(h, from, &m)
 	w.check.hears(h, p.conn.speaker, &m)
+	h.recordSpace(p.conn.speaker, m.Peer)
 	all := h.events.Received
 	if n := len(all); n == 0 || all[n-1].From != from || all[n-1].Incarnation != directory {
 		all = append(all, host.Received{From: from, Incarnation: directory})

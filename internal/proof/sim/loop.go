@@ -239,9 +239,13 @@ func (h *server) hurry(q api.AdminRequest) {
 		w := h.world
 		w.check.wished(&q)
 		s := h.core.Status()
+		full := slices.DeleteFunc(slices.Clone(s.Members.Learners), func(id raft.NodeID) bool {
+			return h.hasSpace(w.check.directory(w.check.inForce(&h.record.handed), id))
+		})
 		next, _ := members.Decide(q, &members.Facts{
 			Raft: s, Peers: membership.Guarded(h.withMembership).Peers(),
 			QuietTicks: w.plan.raft.ElectionTicks, Applied: s.Members.Learners,
+			Full: full, Required: s.Commit,
 		})
 		if next == nil {
 			return

@@ -156,6 +156,7 @@ func (o *operators) add(id raft.NodeID) *server {
 		h.seeds = []*server{w.hosts[o.random.below(h.index)]}
 	}
 	w.trace.line(h, "a new machine")
+	h.mayGetSmallDisk()
 	w.after(o.random.between(0, 100*ms), h, h.restart)
 	if h.naming.waits {
 		o.addWaiting(h)

@@ -86,6 +86,7 @@ type plan struct {
 	allWallClocks bool // the wall clocks of all machines jump, and not only one
 	skipsTicks    bool // idle nodes sleep through their ticks
 	founding      bool // the first nodes call Node.Bootstrap
+	smallDisks    bool // some new machines have a disk that is too small
 
 	raft raft.Config // but ID, Seed and Trace
 	flags

@@ -24,6 +24,7 @@ func (h *server) view() health.View {
 	v.Applied, v.StaleMs = *health.StateOf(h.state), h.replica.StaleMs()
 	v.LagMs = h.node.LagMs()
 	v.NonVoters = h.node.NonVoterProblems()
+	v.FullLearners = h.node.FullLearners()
 	v.Voters = h.node.Availabilities()
 	v.Disk = health.Disk{
 		Name: "it", Space: h.space.Left(), Full: h.space.Full(),

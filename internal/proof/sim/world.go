@@ -68,6 +68,7 @@ func newWorld(o Options) *world {
 	p.delaysEntries = o.Seed%5 < 3
 	p.skipsTicks = drawSkipsTicks(o.Seed)
 	p.founding = usesBootstrap(o.Seed)
+	p.smallDisks = p.every[faultFull] > 0
 	p.applyFocus(&shape, o)
 	if hasLimits(o.Seed) && o.Application == nil {
 		p.addLimits()
