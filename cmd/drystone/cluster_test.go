@@ -228,6 +228,27 @@ func TestInspectTellsTornFromCorrupt(t *testing.T) {
 	}
 }
 
+// After a clean stop no write can be torn, so a single node refuses a log whose last write is
+// invalid.
+func TestLastWriteIsDamageAfterCleanStop(t *testing.T) {
+	t.Parallel()
+	n := proc.Start(t, proc.Options{Nodes: 1, Binary: self(t)}).Node(1)
+	for range 2 {
+		wantOK(t, "--endpoints", n.URL(), "push", "s", "some value")
+	}
+	n.Stop()
+	entries := inspected(t, n.Dir)
+	flip(t, n.Dir, entries[len(entries)-1])
+	if out, errs, status := drystone(t, "inspect", n.Dir); status != cli.ExitCorrupt {
+		t.Errorf("inspect: exit status %d\n%s%s", status, out, errs)
+	}
+	n.Start()
+	status := n.Exited()
+	if status != cli.ExitFailed || !strings.Contains(n.Log(), "is damaged: file wal-") {
+		t.Errorf("exit status %d\n%s", status, n.Log())
+	}
+}
+
 // record is what inspect --json says of one.
 type record struct {
 	File, Kind     string

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/raft"
@@ -321,4 +323,46 @@ func TestFlood(t *testing.T) {
 	if b.put(func(*host.Events) {}) {
 		t.Error("an inbox without a loop takes more")
 	}
+}
+
+// A node that closes marks the end of its log, unless it has not synced that log.
+func TestCloseMarksTheLastWrite(t *testing.T) {
+	for _, noFsync := range []bool{false, true} {
+		t.Run(fmt.Sprint("no fsync ", noFsync), func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				mem := disk.NewMem(1)
+				n := alone(t, mem, func(c *Config) { c.UnsafeNoFsync = noFsync })
+				leads(t, n)
+				do(t, n, "a")
+				succeed(t, n.Close(t.Context()))
+				var last disk.Place
+				_, err := wal.Scan(mem.Dir(), func(r wal.Record) {
+					last = disk.Place{File: r.File, Offset: r.Offset}
+				})
+				succeed(t, err, mem.Flip(last.File, last.Offset, 1))
+				_, _, err = wal.Read(mem.Dir(), wal.Options{}, nil)
+				if errors.As(err, new(*wal.DamageError)) == noFsync {
+					t.Errorf("reading the log returns %v", err)
+				}
+			})
+		})
+	}
+}
+
+// An idle node closes although its disk hangs.
+func TestCloseWhileTheMarkHangs(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c, gates := hangable(t, 1, time.Second, election)
+		n := c.Nodes[c.Leader()]
+		do(t, n, "a")
+		time.Sleep(2 * spareDelay)
+		gates[1].hold()
+		c.shutDown(1)
+		gates[1].release()
+		time.Sleep(time.Second)
+		c.Start(1)
+		if got := tapeOf(t, c.Nodes[1]); got != "a" {
+			t.Errorf("read %q", got)
+		}
+	})
 }

@@ -252,6 +252,7 @@ func (n *Node) release() {
 	n.aside.Wait()
 	if m := n.joined(); m != nil {
 		m.close()
+		return
 	}
 	n.unlock()
 }

@@ -348,6 +348,9 @@ func (s *Store) OpenInstalled(meta raft.SnapshotMeta) (raft.SnapshotMeta, io.Rea
 // Bytes is the length of the log on disk, without snapshots and spares.
 func (s *Store) Bytes() uint64 { return s.log.Bytes() }
 
+// MarkEnd records that the whole log is durable, at a clean stop. See wal.Log.MarkEnd.
+func (s *Store) MarkEnd() error { return s.log.MarkEnd() }
+
 // Close gives the files back. Everything written is durable already.
 func (s *Store) Close() error { return s.log.Close() }
 

@@ -85,6 +85,7 @@ type record struct {
 	damaged     bool          // something was done to its disk: it need not find all that was durable
 	rot         *rot          // bytes of it have changed, and no start has got over that yet
 	short       raft.Position // the last of what it has acknowledged and may miss; zero: nothing
+	isClosed    bool          // its last process has stopped cleanly
 	quarantined bool          // a start has asked for its replacement
 	discarded   bool          // its removal is committed, and its node has begun to empty it
 	repaired    bool          // it is the successor of a discarded one

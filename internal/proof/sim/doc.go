@@ -43,7 +43,8 @@
 //     are applied.
 //   - Honest Acknowledgement: a follower acknowledges only what the leader's log holds too.
 //   - One Vote: a data directory gives one vote in a term, to a node that asked for it.
-//   - Durability, Recovery: a node that starts finds everything that was durable.
+//   - Durability, Recovery: a node that starts finds everything that was durable. After a clean
+//     stop, damage to its last write does not pass for a torn write.
 //   - Monotony: term, commit index and applied index never decrease, nor does a leader's
 //     matchIndex.
 //   - Equal State: nodes that have applied the same entries have the same state.

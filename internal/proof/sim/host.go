@@ -125,6 +125,7 @@ func (h *server) start() {
 	h.boot++
 	h.process = process{up: true, started: w.now, flags: w.drawFlags()}
 	h.halted = w.now
+	h.record.isClosed = false
 	h.watch = watch{rate: h.watch.rate, at: w.now}
 	h.upgrade()
 	h.mayChangeAddress()

@@ -41,6 +41,7 @@ func (w *world) spoil(f fault, h *server,
 	if !noticed {
 		loss, err = storage.LossAt(whole.Dir(), 0, places...)
 	}
+	h.checkNoticedAfterStop(places, loss)
 	if err != nil || len(places) == 0 || w.owed(r, loss) == disk.Unprotected {
 		return
 	}
@@ -58,6 +59,21 @@ func (w *world) spoil(f fault, h *server,
 		h.mem.Put(p.File, spoilt.Content(p.File))
 	}
 }
+
+// checkNoticedAfterStop checks that damage cannot remove writes unnoticed from the directory of a
+// node that has stopped cleanly, unless the log's mark is damaged too.
+func (h *server) checkNoticedAfterStop(places []disk.Place, loss disk.Loss) {
+	isMark := func(p disk.Place) bool { return p.File == wal.MarkName }
+	if !h.record.isClosed || slices.ContainsFunc(places, isMark) {
+		return
+	}
+	h.world.reach(markRotAfterStop)
+	if loss.Silent {
+		h.fail(durability, "has stopped cleanly, but would take damage at %v for a torn write", places)
+	}
+}
+
+var markRotAfterStop = newMark("rot after a stop") // the node had stopped cleanly
 
 // sectorBytes is what a disk writes at once.
 const sectorBytes = 4096

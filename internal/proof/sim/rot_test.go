@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -116,5 +118,57 @@ func TestRotOfACutLog(t *testing.T) {
 				t.Fatalf("%v changes nothing", p)
 			}
 		}
+	}
+}
+
+// TestRotAfterCleanStop damages the last write of a node that has stopped cleanly. A single node
+// refuses its directory, and one of three repairs itself.
+func TestRotAfterCleanStop(t *testing.T) {
+	for nodes, want := range map[int]mark{1: markRotRefused, 3: markRotAfterStop} {
+		w := scripted(1, nodes)
+		w.Options.Duration = 6 * time.Second
+		w.plan.selfRepair = true
+		h := w.hosts[0]
+		damaged := h.record
+		w.always(2*second, func() {
+			damaged = h.record
+			h.ill = true // it stays down
+			h.stop()
+		})
+		w.always(4*second, func() {
+			w.spoil(faultRot, h, func(_ *server, m *disk.Mem) ([]disk.Place, bool) {
+				name, end := lastRecord(t, m)
+				if err := m.Flip(name, end-1, 1); err != nil {
+					t.Fatal(err)
+				}
+				return []disk.Place{{File: name, Offset: end - 1, Length: 1}}, false
+			})
+			h.ill = false
+			h.restart()
+		})
+		mustHold(t, w, fmt.Sprint(nodes, " nodes"))
+		if w.reached[want] == 0 || damaged.discarded != (nodes == 3) {
+			t.Errorf("%d nodes: %q was reached %d times; repaired: %t", nodes, markNames[want],
+				w.reached[want], damaged.discarded)
+		}
+	}
+}
+
+// TestPowerLossDuringCleanStop loses power at each disk operation of the mark at a stop.
+func TestPowerLossDuringCleanStop(t *testing.T) {
+	var died uint64
+	for seed := range uint64(12) {
+		w := scripted(seed, 1)
+		w.Options.Duration = 2 * time.Second
+		h := w.hosts[0]
+		w.always(second, func() {
+			h.crashAt = h.changes + 1 + seed%2
+			h.exit()
+		})
+		mustHold(t, w, fmt.Sprint("seed ", seed))
+		died += w.reached[markDiskOp]
+	}
+	if died != 12 {
+		t.Errorf("%d of 12 runs lost power", died)
 	}
 }

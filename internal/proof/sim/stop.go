@@ -108,5 +108,16 @@ func (h *server) goesIf(handedOver bool) {
 		w.fail(handsOver, "n%d stops without transferring leadership, although it has live "+
 			"followers: %+v", h.id, s.Progress)
 	}
-	w.after(0, h, func() { h.crash(lifeKilled) })
+	w.after(0, h, h.exit)
+}
+
+// exit ends a process cleanly. It marks the end of the log, unless the disk hangs.
+func (h *server) exit() {
+	if h.world.now >= h.stalled {
+		if h.failed("mark the end of the log", h.store.MarkEnd()) {
+			return
+		}
+		h.record.isClosed = true
+	}
+	h.crash(lifeKilled)
 }

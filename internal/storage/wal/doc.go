@@ -31,10 +31,11 @@
 //   - A segment is missing between two others.
 //   - The newest segment's file is shorter than when it was created.
 //
-// A node cannot detect damage to the very last groups of its log if they were written after the
-// newest mark, because such damage looks exactly like a torn tail. Acknowledged entries in those
-// groups survive on other nodes, unless a majority loses them at once. However, if the groups held
-// the node's vote in an election, that vote has no other copy.
+// A clean stop marks the last group. After a crash, a node cannot detect damage to the very last
+// groups of its log if they were written after the newest mark, because such damage looks exactly
+// like a torn tail. Acknowledged entries in those groups survive on other nodes, unless a majority
+// loses them at once. However, if the groups held the node's vote in an election, that vote has no
+// other copy.
 //
 // Release 0.1 wrote no mark. In a directory of that release, the loss of the whole newest segment
 // is therefore undetectable, until a later release has started there once.

@@ -12,8 +12,9 @@ import (
 )
 
 // The mark is a small file that says which group the log must have at least. So a node notices a
-// log file that is gone, emptied or cut. It is written when a log is opened, and when a segment
-// begins, before anything in that is acknowledged. Other writes do not need it.
+// log file that is gone, emptied or cut. It is written when a log is opened, when a segment
+// begins, before anything in that is acknowledged, and at a clean stop (MarkEnd). Other writes do
+// not need it.
 //
 // It has two halves of one sector each, which are written in turn: a crash can destroy only one.
 //
@@ -169,4 +170,27 @@ func (l *Log) setMark(s *segment, number uint64) error {
 	}
 	l.mark = m
 	return nil
+}
+
+// MarkEnd records that every group so far is durable, so that the next start treats an invalid last
+// group as damage, and not as a torn tail. Call it before Close. It needs no space on the disk.
+//
+// It writes nothing after a final error, or if another process has deleted or replaced the mark:
+// the directory may then be empty on purpose, or belong to another node. An error is final, and the
+// next start finds either the previous mark or the new one.
+func (l *Log) MarkEnd() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err != nil || l.mark.Group == l.number {
+		return nil
+	}
+	stored, err := ReadMark(l.dir)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && stored != l.mark {
+		return nil
+	}
+	if err == nil {
+		err = l.setMark(l.current(), l.number)
+	}
+	l.err = err
+	return err
 }
