@@ -19,11 +19,11 @@ var memberErrors = Table{{
 }, {
 	Code: "learner_behind", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Learner has not caught up",
-	Cause: "The learner is too far behind the leader to be promoted. As a voter, it would delay " +
-		"every write whenever another voter is down.",
+	Cause: "The learner is too far behind the leader to be promoted, or its disk or memory is " +
+		"full. As a voter, it would delay or stop every write whenever another voter is down.",
 	Effect: NoEffect,
-	Next: "Wait: a learner is promoted automatically once it has caught up. For a non-voter, " +
-		"retry then. If it makes no progress, check its `drystone status`.",
+	Next: "A learner is promoted automatically once it has space and has caught up. For a " +
+		"non-voter, retry then. If it makes no progress, check its `drystone status`.",
 }, {
 	Code: "member_exists", Statuses: []int{409}, Outcomes: notApplied,
 	Title:  "Member already exists",

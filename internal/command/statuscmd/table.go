@@ -71,7 +71,8 @@ func (o *ClusterView) print(w io.Writer) {
 		}
 		number := func(v uint64) string { return strconv.FormatUint(v, 10) }
 		role := s.Role
-		if n.NonVoter {
+		// A learner calls itself a follower until its log has the entry that admitted it.
+		if n.NonVoter || n.Learner && role == "follower" {
 			role = n.learnerRole()
 		}
 		t.Add(id, cli.Dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
