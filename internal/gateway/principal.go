@@ -25,6 +25,10 @@ type Principal struct {
 // process, and for any caller of a node that does not require tokens.
 var Trusted = Principal{Role: operation.Admin}
 
+// Remote is the principal of a caller without a token that reaches a node from another machine,
+// through the HTTP server of the program that has mounted the node.
+var Remote = Principal{Role: operation.Writer}
+
 // Principal returns the call's caller.
 func (c *Call) Principal() Principal { return c.caller.Principal }
 
@@ -104,6 +108,12 @@ func (p *Principal) CheckRole(needs operation.Role) *Error {
 		return NewError(CodeUnauthenticated, "")
 	case p.Revoked():
 		return revoked()
+	case !p.Role.Includes(needs) && *p == Remote:
+		return Errorf(api.CodeForbidden, "The request needs the role %s. Without a token, a request "+
+			"to a mounted node has the role %s, unless it arrives at a loopback address and not through "+
+			"a proxy. To allow more, start the node with --tokens, or with --insecure-bind if you trust "+
+			"every caller.", needs, p.Role).
+			Advise("Add one of these flags to Options.Flags, or send the request to a loopback address.")
 	case !p.Role.Includes(needs):
 		return Errorf(api.CodeForbidden, "The request needs the role %s, and the token has the role %s.",
 			needs, p.Role)

@@ -58,6 +58,11 @@ func (x *Exchange) caller() gateway.Caller {
 	}
 	if !c.InProcess {
 		c.Principal = x.api.gateway.Authenticate(bearerToken(x.r))
+		// The addresses of the node's own ports were checked at its start. Only they have a conn.
+		if x.conn == nil && x.api.config.RestrictRemote && c.Principal == gateway.Trusted &&
+			isRemote(x.r) {
+			c.Principal = gateway.Remote
+		}
 	}
 	// A node has no token of its own, but needs the others' status to advise on its recovery.
 	if c.Principal.Role == 0 && x.path == "/v1/status" && isFromNode(x.r) {
