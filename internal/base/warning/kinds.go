@@ -109,12 +109,9 @@ var (
 	AllowPlain = declare("allow_plain", advisory,
 		"The node runs with `--allow-plain`. [Finish the move](tls.md#move-a-running-cluster-to-tls)")
 	TokensFileInvalid = declare("tokens_file_invalid", urgent,
-		"The changed tokens file cannot be used. The former tokens stay in force, even revoked ones")
+		"The changed tokens file is unreadable or invalid. It adds no token until you fix it")
 	NoTokens = declare("no_tokens", advisory,
 		"The tokens file has no tokens, so no client can log in")
-	TokenLooksRevoked = declare("token_looks_revoked", advisory,
-		"A token's name begins with `;` or `//`, which starts no comment, so the token is valid. "+
-			"[Delete its line](tokens.md#revoke-and-rotate)")
 	CertificateFileInvalid = declare("certificate_file_invalid", urgent,
 		"A changed certificate, key or CA file cannot be used. The former content stays in force")
 	CertificateNotReplaced = declare("certificate_not_replaced", urgent,

@@ -96,9 +96,5 @@ func addToken(g *cli.Globals, c *cobra.Command, path string, grant auth.Grant) e
 		c.PrintErrf("Added the token %s, which is not shown again. Copy %s to every node.\n",
 			grant.Name, words.ShellPath(path))
 	}
-	if grant.LooksCommentedOut() {
-		c.PrintErrln("warning: a name that begins with ; or // looks commented out, so the nodes will " +
-			"warn of it.\n  The token is valid. To avoid the warning, change its name in the file.")
-	}
 	return nil
 }

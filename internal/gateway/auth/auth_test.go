@@ -19,7 +19,7 @@ func TestParseTokensAsPeopleSaveThem(t *testing.T) {
 	if want := "shop read sha256:" + digits + " a%20b/%23+%25%C3%A9\n"; line != want {
 		t.Fatalf("line = %q, want %q", line, want)
 	}
-	bare := strings.TrimSpace(line)
+	bare, other := strings.TrimSpace(line), reader.Line("revoked")
 	for name, content := range map[string]string{
 		"plain":            FileHeader + line,
 		"no final newline": bare,
@@ -29,6 +29,7 @@ func TestParseTokensAsPeopleSaveThem(t *testing.T) {
 		"upper case":       "shop" + strings.ToUpper(bare[4:82]) + bare[82:],
 		"UTF-16":           "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00",
 		"twice":            line + line,
+		"other comments":   "\ufeff;" + other + "\t// " + other + " ; a note\r\n//" + other + line,
 	} {
 		got, err := ParseTokens([]byte(content))
 		if err != nil || !maps.Equal(got, Tokens{HashOf("secret"): reader}) {
@@ -61,7 +62,15 @@ func TestParseTokensNamesTheLineAndQuotesNothing(t *testing.T) {
 func FuzzParseTokens(f *testing.F) {
 	f.Add([]byte(FileHeader + reader.Line("secret")))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		tokens, _ := ParseTokens(content)
+		tokens, err := ParseTokens(content)
+		if err != nil {
+			inForce := Tokens{HashOf("secret"): reader}
+			for hash := range parseInvalidTokens(content, err).remaining(inForce, inForce) {
+				if hash != HashOf("secret") {
+					t.Errorf("an invalid file has added the token %x", hash)
+				}
+			}
+		}
 		for _, grant := range tokens {
 			again, err := ParseTokens([]byte(FileHeader + grant.Line("secret")))
 			if err != nil || again[HashOf("secret")] != grant {

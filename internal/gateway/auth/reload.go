@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,6 +35,8 @@ type Source[T any] struct {
 	// that warning.
 	Warnings *warning.Board
 	Invalid  warning.Kind
+	// Kept is the clause of that warning that names what stays in force. It may be empty.
+	Kept string
 }
 
 // Reloader holds the last valid value of a Source. It compares contents and not modification
@@ -44,8 +47,8 @@ type Reloader[T any] struct {
 
 	// Only the goroutine that calls Reload may use the following fields.
 	last    reading
-	pending bool // last has not been parsed yet
-	invalid bool // last could not be read or parsed
+	pending bool  // last has not been parsed yet
+	err     error // why last could not be read or parsed; nil while it is pending
 }
 
 // reading is the result of reading all files of a source once.
@@ -78,15 +81,19 @@ func (r *Reloader[T]) Reload() (changed bool) {
 	now := r.read()
 	if now.failure != r.last.failure || !slices.EqualFunc(now.contents, r.last.contents, bytes.Equal) {
 		r.last, r.pending = now, true
+		r.err = nil
 		return false
 	}
 	if !r.pending {
 		return false
 	}
-	subject, err := strings.Join(r.source.Paths, " "), r.update()
-	if r.pending, r.invalid = false, err != nil; r.invalid {
-		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf("%v. The former content stays in "+
-			"force until the file is fixed, but this node cannot restart with it", err))
+	r.pending = false
+	r.err = r.update()
+	subject := strings.Join(r.source.Paths, " ")
+	if r.err != nil {
+		kept := cmp.Or(r.source.Kept, "The former content stays in force")
+		r.source.Warnings.Set(r.source.Invalid, subject, fmt.Sprintf("%v. %s until the file is fixed, "+
+			"but this node cannot restart with it", r.err, kept))
 		return false
 	}
 	r.source.Warnings.Clear(r.source.Invalid, subject)
@@ -95,7 +102,11 @@ func (r *Reloader[T]) Reload() (changed bool) {
 
 // IsCurrent reports whether Value reflects the contents that the last Reload read. It returns false
 // if those contents are invalid, or have not been parsed yet.
-func (r *Reloader[T]) IsCurrent() bool { return !r.pending && !r.invalid }
+func (r *Reloader[T]) IsCurrent() bool { return !r.pending && r.err == nil }
+
+// Err returns the error of reading or parsing the contents that the last Reload read. It returns
+// nil if those contents are valid, or have not been parsed yet.
+func (r *Reloader[T]) Err() error { return r.err }
 
 func (r *Reloader[T]) read() (result reading) {
 	for _, path := range r.source.Paths {

@@ -50,9 +50,9 @@ func (g Grant) Validate() error {
 	switch {
 	case g.Name == "" || len(g.Name) > MaxNameBytes:
 		return fmt.Errorf("the name must have 1 to %d bytes", MaxNameBytes)
-	case g.Name[0] == '#' || !words.Printable(g.Name) || strings.ContainsFunc(g.Name, isSeparator):
+	case isComment(g.Name) || !words.Printable(g.Name) || strings.ContainsFunc(g.Name, isSeparator):
 		return errors.New("the name must be UTF-8 without spaces or control characters, and must " +
-			"not start with #")
+			"not start with #, ; or //")
 	case !slices.Contains(operation.TokenRoles, g.Role):
 		return errors.New("the role must be metrics, backup, read, write or admin")
 	case g.Role == operation.Admin && g.Prefix != "":
@@ -63,16 +63,18 @@ func (g Grant) Validate() error {
 	return nil
 }
 
-// LooksCommentedOut reports whether the grant's line begins like a comment of other file formats.
-// Such a token is valid, although the file's editor probably meant to revoke it.
-func (g Grant) LooksCommentedOut() bool {
-	return strings.HasPrefix(g.Name, ";") || strings.HasPrefix(g.Name, "//")
+// includes reports whether g has the name of other, and allows all that other allows.
+func (g Grant) includes(other Grant) bool {
+	return g.Name == other.Name && g.Role.Includes(other.Role) &&
+		strings.HasPrefix(other.Prefix, g.Prefix)
 }
 
 // Line returns the line of a tokens file, with its newline, that gives the grant to a token. The
 // grant must be valid.
-func (g Grant) Line(token string) string {
-	line := fmt.Sprintf("%s %s sha256:%x", g.Name, g.Role, HashOf(token))
+func (g Grant) Line(token string) string { return g.lineFor(HashOf(token)) }
+
+func (g Grant) lineFor(hash Hash) string {
+	line := fmt.Sprintf("%s %s sha256:%x", g.Name, g.Role, hash)
 	if g.Prefix != "" {
 		line += " " + strings.ReplaceAll(url.PathEscape(g.Prefix), "%2F", "/")
 	}
@@ -90,20 +92,16 @@ func RoleNamed(name string) operation.Role {
 	return 0
 }
 
-// ParseTokens parses a tokens file in UTF-8 or UTF-16. A field that starts with # begins a comment.
-// An error names the line, and never quotes it.
+// ParseTokens parses a tokens file in UTF-8 or UTF-16. An error names the line, and never quotes
+// it.
 func ParseTokens(content []byte) (Tokens, error) {
-	content, err := words.ToUTF8(content)
+	lines, err := splitLines(content)
 	if err != nil {
 		return nil, err
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
 	tokens, lineOf := Tokens{}, map[Hash]int{}
-	for i, line := range strings.Split(text, "\n") {
-		fields := strings.FieldsFunc(line, isSeparator)
-		if n := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); n >= 0 {
-			fields = fields[:n]
-		}
+	for i, line := range lines {
+		fields := splitFields(line)
 		if len(fields) == 0 {
 			continue
 		}
@@ -118,6 +116,35 @@ func ParseTokens(content []byte) (Tokens, error) {
 		tokens[hash], lineOf[hash] = grant, i+1
 	}
 	return tokens, nil
+}
+
+// splitLines returns the lines of a tokens file in UTF-8. The last line is empty if the file ends
+// with a line break.
+func splitLines(content []byte) ([]string, error) {
+	content, err := words.ToUTF8(content)
+	if err != nil {
+		return nil, err
+	}
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
+	return strings.Split(text, "\n"), nil
+}
+
+// splitFields returns the fields of a line, without its comment. After the first field, only # can
+// begin a comment, because a prefix may start with ; or //.
+func splitFields(line string) []string {
+	fields := strings.FieldsFunc(line, isSeparator)
+	if len(fields) > 0 && isComment(fields[0]) {
+		return nil
+	}
+	if n := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); n >= 0 {
+		return fields[:n]
+	}
+	return fields
+}
+
+// isComment reports whether a line whose first field is first is a comment.
+func isComment(first string) bool {
+	return first[0] == '#' || first[0] == ';' || strings.HasPrefix(first, "//")
 }
 
 // isSeparator reports whether r separates the fields of a line. The byte order mark counts as a

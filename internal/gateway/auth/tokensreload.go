@@ -2,9 +2,9 @@ package auth
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
@@ -46,10 +46,12 @@ type delayedChange struct {
 func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (*TokensFile, error) {
 	file, err := Load(Source[tokensContent]{
 		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid,
+		Kept: "The former tokens, except those that the file has revoked, stay in force",
 		Parse: func(contents [][]byte) (tokensContent, error) {
 			tokens, err := ParseTokens(contents[0])
 			if err != nil {
-				return tokensContent{}, fmt.Errorf("invalid tokens file %s: %w", path, err)
+				err = fmt.Errorf("invalid tokens file %s: %w", path, err)
+				return tokensContent{}, parseInvalidTokens(contents[0], err)
 			}
 			text := bytes.TrimRight(contents[0], "\x00") // in UTF-16LE, a zero byte follows the newline
 			return tokensContent{tokens, !bytes.HasSuffix(text, []byte("\n"))}, nil
@@ -85,10 +87,15 @@ func (f *TokensFile) Run(done <-chan struct{}) {
 // revokeAfter. Each token has its own delay, so that later edits do not postpone a revocation.
 func (f *TokensFile) refresh(now time.Time) {
 	changed := f.file.Reload()
-	if !f.file.IsCurrent() || !changed && len(f.delayed) == 0 {
+	content := f.file.Value()
+	invalid, isInvalid := errors.AsType[*invalidTokens](f.file.Err())
+	switch {
+	case isInvalid && invalid.isEditOf(f.inForce):
+		content = tokensContent{tokens: invalid.remaining(f.inForce, content.tokens)}
+	case !f.file.IsCurrent() || !changed && len(f.delayed) == 0:
 		return
 	}
-	content, next, delayed := f.file.Value(), maps.Clone(f.inForce), map[Hash]delayedChange{}
+	next, delayed := maps.Clone(f.inForce), map[Hash]delayedChange{}
 	for _, tokens := range []Tokens{f.inForce, content.tokens} {
 		for hash := range tokens {
 			former, wasKnown := f.inForce[hash]
@@ -116,29 +123,8 @@ func (f *TokensFile) refresh(now time.Time) {
 	}
 }
 
-// warnOfFalseComments raises or clears the warning about tokens that only look commented out.
-func (f *TokensFile) warnOfFalseComments() {
-	var names []string
-	for _, grant := range f.inForce {
-		if grant.LooksCommentedOut() {
-			names = append(names, grant.Name)
-		}
-	}
-	if len(names) == 0 {
-		f.warnings.Clear(warning.TokenLooksRevoked, "")
-		return
-	}
-	subject := fmt.Sprintf("the token %q is", slices.Min(names))
-	if len(names) > 1 {
-		subject = fmt.Sprintf("the token %q and %d more are", slices.Min(names), len(names)-1)
-	}
-	f.warnings.Set(warning.TokenLooksRevoked, "", subject+" still valid, because only # begins a "+
-		"comment in "+f.path+": delete a token's line to revoke it, or remove the ; or //")
-}
-
 func (f *TokensFile) putInForce(tokens Tokens) {
 	f.inForce = tokens
-	f.warnOfFalseComments()
 	if len(tokens) > 0 {
 		f.warnings.Clear(warning.NoTokens, "")
 		return

@@ -20,7 +20,10 @@ func TestTokensFileChanges(t *testing.T) {
 	}
 	a, b, c := line("a", operation.Writer, "a/"), line("b", operation.Reader, ""),
 		line("c", operation.Reader, "c/")
-	const second = time.Second
+	const second, due = time.Second, 4500 * time.Millisecond
+	typo, invalid := "typo\n", warning.TokensFileInvalid
+	mistypedA, lowerA := strings.Replace(a, "write", "wrte", 1), line("a", operation.Reader, "a/")
+	movedA, renamedA := line("a", operation.Writer, "z/"), "z"+a[1:]
 	type step struct {
 		content string
 		lasts   time.Duration
@@ -49,6 +52,40 @@ func TestTokensFileChanges(t *testing.T) {
 			want:  []string{a + b + c, a + c}},
 		"emptied": {[]step{{"", 5 * second}}, []string{""}, warning.NoTokens},
 		"invalid": {[]step{{"broken", 9 * second}}, nil, warning.TokensFileInvalid},
+
+		"commented out with ;":  {steps: []step{{a + ";" + b, due}}, want: []string{a}},
+		"commented out with //": {steps: []step{{a + "  // " + b, due}}, want: []string{a}},
+
+		"typo alone":          {[]step{{mistypedA + b, 9 * second}}, nil, invalid},
+		"typo joins lines":    {[]step{{a[:len(a)-1] + b, 9 * second}}, nil, invalid},
+		"typo, deleted":       {[]step{{mistypedA, due}}, []string{a}, invalid},
+		"typo, no line break": {[]step{{strings.TrimSpace(mistypedA), due}}, []string{a}, invalid},
+		"typo before the hash": {
+			[]step{{strings.Replace(a, ":", "", 1), due}}, []string{a}, invalid},
+		"typo, all deleted": {
+			[]step{{FileHeader + typo, due}}, []string{""}, warning.NoTokens + invalid},
+		"typo, commented out":     {[]step{{a + typo + "\t;" + b, due}}, []string{a}, invalid},
+		"typo, hash in a comment": {[]step{{a + "typo # " + b, due}}, []string{a}, invalid},
+		"typo, lowered":           {[]step{{lowerA + b + typo, due}}, []string{lowerA + b}, invalid},
+		"typo, other prefix":      {[]step{{movedA + b + typo, due}}, []string{movedA + b}, invalid},
+		"typo, renamed":           {[]step{{renamedA + b + typo, due}}, []string{renamedA + b}, invalid},
+		"typo, added and raised": {
+			[]step{{line("a", operation.Admin, "") + b + c + typo, 9 * second}}, nil, invalid},
+		"typo, BOM and CRLF": {
+			[]step{{"\ufeff" + strings.ReplaceAll(a+typo, "\n", "\r\n"), due}}, []string{a}, invalid},
+		"typo, UTF-16": {
+			[]step{{"\xff\xfe" + strings.Join(strings.Split(a+typo, ""), "\x00") + "\x00", due}},
+			[]string{a}, invalid},
+		"typo, line by line": {
+			[]step{{typo + a, 3 * second}, {typo + a + b, 9 * second}}, nil, invalid},
+		"typo after a revocation": {
+			[]step{{a, 2 * second}, {a + typo, 2500 * time.Millisecond}}, []string{a}, invalid},
+		"typo, deleted and put back": {
+			[]step{{a + typo, due}, {a + b + typo, second}}, []string{a, a + b}, invalid},
+		"typo, then a wrong file": {
+			[]step{{a + typo, due}, {"broken", 9 * second}}, []string{a}, invalid},
+		"two grants for a hash":   {[]step{{lowerA + a, due}}, []string{a}, invalid},
+		"cut within a later line": {[]step{{a + b[:20], 9 * second}}, nil, invalid},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "tokens")
@@ -88,28 +125,5 @@ func TestTokensFileChanges(t *testing.T) {
 				t.Errorf("%s: got %s and the warning %q, want %s", name, got, warns, want)
 			}
 		})
-	}
-}
-
-func TestTokenThatLooksCommentedOut(t *testing.T) {
-	line := Grant{Name: "shop", Role: operation.Writer}.Line("secret")
-	for _, mark := range []string{";", "//"} {
-		path := filepath.Join(t.TempDir(), "tokens")
-		if err := os.WriteFile(path, []byte(mark+line), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		board := warning.NewBoard(slog.New(slog.DiscardHandler))
-		f, err := LoadTokens(path, board, nil)
-		if err != nil || f.Value()[HashOf("secret")].Name != mark+"shop" {
-			t.Fatalf("the token after %s is not valid: %v", mark, err)
-		}
-		if w := board.Merge(nil); len(w) != 1 || w[0].Kind != warning.TokenLooksRevoked ||
-			!strings.Contains(w[0].Message, mark+"shop") {
-			t.Errorf("with %s, the warnings are %q", mark, w)
-		}
-		f.putInForce(Tokens{HashOf("secret"): {Name: "/shop;", Role: operation.Writer}})
-		if w := board.Merge(nil); len(w) != 0 {
-			t.Errorf("without %s, the warnings are %q", mark, w)
-		}
 	}
 }

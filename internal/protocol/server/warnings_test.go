@@ -169,9 +169,6 @@ func TestWarningsOfTheTokensFile(t *testing.T) {
 	writeFile(t, c.Tokens, auth.Grant{Name: "a", Role: operation.Admin}.Line("secret"))
 	warningtest.ExpectGone(t, warning.TokensFileInvalid, n)
 	warningtest.ExpectGone(t, warning.NoTokens, n)
-	writeFile(t, c.Tokens, auth.Grant{Name: "a", Role: operation.Admin}.Line("secret")+
-		";"+auth.Grant{Name: "shop", Role: operation.Reader}.Line("other"))
-	wantText(t, warningtest.Expect(t, warning.TokenLooksRevoked, n), ";shop")
 }
 
 // peerFiles returns the files of a node that shows a chain to its peers, and trusts root.
