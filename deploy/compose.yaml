@@ -1,7 +1,7 @@
 # Three nodes on one machine, with TLS, tokens and a volume each. docs/operate/deploy.md has the
 # steps. After `make image`, in this directory:
 #
-#   docker compose run --rm -T certs > admin.token     # only once
+#   (umask 077; docker compose run --rm -T certs > admin.token)     # only once
 #   docker compose up --wait
 #   docker compose cp drystone-1:/certs/ca.pem .
 name: drystone

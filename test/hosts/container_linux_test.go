@@ -76,7 +76,7 @@ func TestContainerCompose(t *testing.T) {
 	// Podman leaves the schedule of health checks to systemd, which the sandbox does not have.
 	e.start("while sleep 2; do podman ps -q | xargs -rn1 podman healthcheck run || true; done")
 
-	e.run(containerSteps(t, "docker compose run"))
+	e.run(containerSteps(t, "(umask 077; docker compose run"))
 
 	const (
 		redis = "REDISCLI_AUTH=$(cat app.token) redis-cli --tls --cacert ca.pem "

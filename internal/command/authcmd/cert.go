@@ -80,6 +80,7 @@ func initCerts(g *cli.Globals, c *cobra.Command, dir string) (err error) {
 		created = append(created, path)
 	}
 	signal.Ignore(syscall.SIGPIPE)
+	makeOutputPrivate(g, c)
 	ca := filepath.Join(dir, certs.CAFile)
 	if g.JSON {
 		err = cli.PrintJSON(c.OutOrStdout(), map[string]string{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
@@ -72,6 +73,9 @@ func addToken(g *cli.Globals, c *cobra.Command, path string, grant auth.Grant) e
 	signal.Ignore(syscall.SIGPIPE)
 	var printErr error
 	err := auth.AddToken(path, grant, func(token string) error {
+		if grant.Role == operation.Admin {
+			makeOutputPrivate(g, c)
+		}
 		if g.JSON {
 			prefix, encoding := cli.JSONStrings([][]byte{[]byte(grant.Prefix)})
 			fields := map[string]string{

@@ -76,6 +76,19 @@ func Terminal(w io.Writer) *os.File {
 	return nil
 }
 
+// File returns the file that w writes to, or nil if w is not backed by a file.
+func File(w io.Writer) *os.File {
+	switch w := w.(type) {
+	case *output:
+		return File(w.to)
+	case *terminal:
+		return w.file
+	case *os.File:
+		return w
+	}
+	return nil
+}
+
 // Cell formats a name or value as one field of a line. If w is a terminal, it quotes a string that
 // has invisible characters (see words.Reveal). Otherwise it returns s unchanged.
 func Cell(w io.Writer, s string) string {
