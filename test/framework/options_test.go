@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/testkit/localcluster"
+	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 func TestOptionsAreValidated(t *testing.T) {
@@ -17,6 +19,8 @@ func TestOptionsAreValidated(t *testing.T) {
 		`address 1 of Options.Cluster is "127.0.0.1"`: {Cluster: []string{"127.0.0.1"}},
 		"duplicate address a:1 in Options.Cluster":    {Cluster: []string{"a:1", "a:1"}},
 		"--dir is not allowed here":                   {Flags: []string{"--dir=x"}},
+		"Options.Flags: --tokens is empty":            {Flags: []string{"--tokens", ""}},
+		"Options.Flags: --certs is empty":             {Flags: []string{"--certs="}},
 		"unknown flag: --heart":                       {Flags: []string{"--heart=5ms"}},
 		`"5ms" is not a flag`:                         {Flags: []string{"5ms"}},
 		"--heartbeat 1ms is too short":                {Flags: []string{"--heartbeat", "1ms"}},
@@ -50,4 +54,26 @@ func TestOptionsAreValidated(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// A rule that is new to Options must not keep a member from starting.
+func TestEmptyFlagOnlyWarnsAMember(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		s, log := newJobs(), &warningtest.Log{}
+		var flags []string
+		c := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			o.Flags = flags
+			o.Log = log.Logger()
+			return s.app.Start(o)
+		})
+		if _, err := s.add.Call(t.Context(), c.node(0), "one"); err != nil {
+			t.Fatal(err)
+		}
+		flags = []string{"--backup-to="}
+		c.stop(0)
+		c.start(0)
+		if !strings.Contains(log.String(), "--backup-to is empty, perhaps") {
+			t.Errorf("the log is %s", log)
+		}
+	})
 }

@@ -62,6 +62,7 @@ with the same NAME, move the clients to it, and delete the old line.`,
 	f.StringVar(&prefix, "prefix", "",
 		"allow only names that start with this prefix; not for admin or backup")
 	f.StringVar(&path, "tokens", "", "tokens file; it is created if it does not exist")
+	cli.RefuseEmpty(f, "tokens")
 	c := cli.Parent(&cobra.Command{Use: "token", Short: "Create tokens for clients"})
 	c.AddCommand(add)
 	return c

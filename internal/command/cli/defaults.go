@@ -15,6 +15,11 @@ func ZeroMeansDefault(flags *pflag.FlagSet, names ...string) {
 	nodeconfig.ZeroMeansDefault(flags, names...)
 }
 
+// RefuseEmpty marks flags for which an empty value on the command line is a usage error.
+func RefuseEmpty(flags *pflag.FlagSet, names ...string) {
+	nodeconfig.RefuseEmpty(flags, names...)
+}
+
 // EmptyVariableWarning returns the warning that an empty environment variable is ignored.
 func EmptyVariableWarning(name string) string {
 	return name + " is empty in the environment, and is ignored"

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
@@ -49,6 +50,9 @@ Exit status:
 			return &Failure{Status: ExitUsage, Text: "no command given"}
 		},
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			if err := nodeconfig.CheckEmptyFlags(c.Flags()); err != nil {
+				return err
+			}
 			g.warnOfDefaults(c)
 			return g.check(c)
 		},

@@ -88,6 +88,7 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 		},
 	}
 	c.PersistentFlags().StringVar(&o.Dir, "dir", d.program.DefaultDir(), "directory of the cluster")
+	cli.RefuseEmpty(c.PersistentFlags(), "dir")
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", 0, "number of nodes (default as in the previous run, or 3)")
 	f.IntVar(&o.Ports.Base, "base-port", 0, fmt.Sprintf("first port of node 1; its HTTP port is "+

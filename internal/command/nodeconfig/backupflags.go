@@ -20,6 +20,7 @@ func (f *backupFlags) register(fs *pflag.FlagSet) {
 	fs.DurationVar(&f.Keep, "backup-keep", 7*24*time.Hour,
 		"keep enough backups in --backup-to to restore any moment up to this long ago")
 	ZeroMeansDefault(fs, "backup-to")
+	RefuseEmpty(fs, "backup-to")
 }
 
 func (f *backupFlags) check() error {

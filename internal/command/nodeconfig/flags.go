@@ -67,9 +67,11 @@ type Input struct {
 	// warnings holds the warnings about Options.Flags and --id auto. Resolve adds them to
 	// Plan.Warnings.
 	warnings []string
-	autoID   bool // --id auto
-	cluster  string
-	resp     RESP
+	// emptyFlag is the error about an empty value in Options.Flags, or nil; see Plan.checkEmptyFlag.
+	emptyFlag error
+	autoID    bool // --id auto
+	cluster   string
+	resp      RESP
 
 	heartbeat   time.Duration
 	election    time.Duration
@@ -219,6 +221,7 @@ func (in *Input) Register(fs *pflag.FlagSet) {
 
 	ZeroMeansDefault(fs, "cluster", "dir", "peer", "http", "advertise-peer", "advertise-http",
 		"trailing-bytes", "config", "tokens")
+	RefuseEmpty(fs, "cluster", "dir", "config", "tokens")
 }
 
 // CheckBounds returns an error if a number or a duration is out of its range.

@@ -42,8 +42,9 @@ func (t *tlsFlags) register(fs *pflag.FlagSet) {
 		"its chain; overrides --certs")
 	fs.StringVar(&f.Peer.Key, "peer-key", "", "PEM private key of --peer-cert")
 	fs.StringVar(&f.PeerCA, "peer-ca", "", "PEM file of CAs that sign only nodes; overrides --certs")
-	ZeroMeansDefault(fs, "certs", "tls-cert", "tls-key", "client-ca", "peer-cert", "peer-key",
-		"peer-ca")
+	paths := []string{"certs", "tls-cert", "tls-key", "client-ca", "peer-cert", "peer-key", "peer-ca"}
+	ZeroMeansDefault(fs, paths...)
+	RefuseEmpty(fs, paths...)
 }
 
 func (t *tlsFlags) tune(config *server.Config) {

@@ -43,6 +43,7 @@ back to --before, or if that time is in the future.`,
 		},
 	}
 	c.Flags().StringVar(&r.dir, "dir", "", "the data directory to write; it must be new or empty")
+	cli.RefuseEmpty(c.Flags(), "dir")
 	c.Flags().StringVar(&r.before, "before", "",
 		"restore the data as it was just before this time or this write (INDEX or INDEX.N, "+
 			"from 'inspect --writes')")
