@@ -4,10 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"net/http"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,8 +32,9 @@ SOURCE is a backup file (- for standard input), a subfolder of drystone serve --
 data directory of a stopped node. It needs no server and is not changed, but all of its data is
 loaded into memory. --before leaves out that write or time, and everything after it;
 drystone inspect SOURCE --writes lists the writes with their indexes and times.
-For an undo, add --details, which keeps the pauses and limits of stacks and the errors of jobs.
-Any export without it prints a warning if it omits a limit, or the name of a unique job.
+
+--details=false omits the pauses and limits of stacks, and the errors and unique names of jobs,
+with a warning.
 
 --format resp prints commands that build the same data in an empty Redis 7.0 or Valkey. Redis has
 no delayed items or parked jobs, so if there are any, it needs --delayed now or --delayed skip.
@@ -42,7 +42,7 @@ It has no groups either, so their turns, limits and order are lost.
 
 The exit status is 0 only if the export is complete.`,
 		Example: `  drystone export --prefix shop/ > shop.jsonl
-  drystone export backups/CLUSTERID-1 --before 8812 --name jobs --details |
+  drystone export backups/CLUSTERID-1 --before 8812 --name jobs |
     drystone import --merge
   drystone export --format resp | redis-cli --pipe`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -67,7 +67,7 @@ The exit status is 0 only if the export is complete.`,
 			} else if format.name == "resp" {
 				return printRESP(c, args, g, filter, format.delayed)
 			}
-			return withExport(c, args, g, func(write exportFunc) error {
+			return withExport(c, args, g, filter.Details, func(write exportFunc) error {
 				return writeExport(c, c.OutOrStdout(), filter, write)
 			})
 		},
@@ -85,23 +85,32 @@ The exit status is 0 only if the export is complete.`,
 type exportFunc func(io.Writer, export.Filter) error
 
 // withExport opens the SOURCE in args, or else the running cluster, and calls do with the function
-// that exports it. If do succeeds without --details, withExport warns of the omitted details.
+// that exports it. If do succeeds and hasDetails is false, withExport warns of the omitted details.
 func withExport(
-	c *cobra.Command, args []string, g *cli.Globals, do func(exportFunc) error,
+	c *cobra.Command, args []string, g *cli.Globals, hasDetails bool, do func(exportFunc) error,
 ) (err error) {
-	hasDetails, _ := c.Flags().GetBool("details")
-	var inStacks export.StackCounts
+	var omitted omissions
 	defer func() {
 		if err == nil && !hasDetails {
-			warnOfOmissions(c, inStacks)
+			omitted.warn(c)
 		}
 	}()
 	if len(args) == 0 {
 		return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 			return do(func(w io.Writer, filter export.Filter) error {
+				if !hasDetails {
+					w = omitted.watch(w, filter)
+				}
 				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
-				inStacks.UniqueNames = int(meta.UniqueNames)
-				inStacks.Limits = int(meta.LimitedStacks)
+				e, isRefusal := errors.AsType[*client.Error](err)
+				if isRefusal && e.Status == http.StatusBadRequest && filter.Details {
+					// A node of release 0.4 rejects the details parameter. It has no details anyway, so
+					// retry without them.
+					filter.Details = false
+					meta, err = cl.Export(ctx, w, client.ExportOptions(filter))
+				}
+				omitted.inStacks.UniqueNames = int(meta.UniqueNames)
+				omitted.inStacks.Limits = int(meta.LimitedStacks)
 				return err
 			})
 		})
@@ -115,61 +124,11 @@ func withExport(
 	if err != nil {
 		return err
 	}
-	var counts export.DetailCounts
-	err = do(func(w io.Writer, filter export.Filter) (err error) {
-		inStacks = view.(export.Moment).CountInStacks(filter)
-		counts, err = view.(export.Moment).WriteAndCount(w, filter)
+	return do(func(w io.Writer, filter export.Filter) (err error) {
+		omitted.inStacks = view.(export.Moment).CountInStacks(filter)
+		omitted.counts, err = view.(export.Moment).WriteAndCount(w, filter)
 		return err
 	})
-	if err == nil && !hasDetails && c.Flags().Changed("before") {
-		c.PrintErr(formatOmittedDetails(counts))
-	}
-	return err
-}
-
-// warnOfOmissions warns of the limits and unique names that an export without --details omits.
-func warnOfOmissions(c *cobra.Command, counts export.StackCounts) {
-	// With --before, formatOmittedDetails has already reported the limits.
-	if counts.Limits > 0 && !c.Flags().Changed("before") {
-		limits := "limits"
-		if counts.Limits == 1 {
-			limits = "limit"
-		}
-		c.PrintErrf("warning: the export omits the %s of %s, so after an import, workers would "+
-			"take those jobs at full speed\n  To keep limits, export JSON lines with --details.\n",
-			limits, words.Plural(counts.Limits, "stack"))
-	}
-	if counts.UniqueNames > 0 {
-		c.PrintErrln("warning: the export omits the unique names of jobs, so an import would not " +
-			"prevent their duplicates\n  To keep the names, export JSON lines with --details.")
-	}
-}
-
-// formatOmittedDetails returns the warning for an export with --before but without --details. The
-// warning lists the omitted pauses, limits and job errors. It is "" if there are none.
-func formatOmittedDetails(counts export.DetailCounts) string {
-	var omitted []string
-	next := "To keep pauses and errors, export JSON lines with --details."
-	if counts.Pauses > 0 {
-		omitted = append(omitted, fmt.Sprintf("the pause of %s (%s)",
-			words.Plural(counts.Pauses, "stack"),
-			formatObjects([]client.ImportObject{{Name: counts.FirstPaused}}, counts.Pauses)))
-		next += "\n  Once this export is imported, workers take those jobs until you run " +
-			"`drystone pause STACK`."
-	}
-	if counts.Limits > 0 {
-		omitted = append(omitted, fmt.Sprintf("the limit of %s (%s)",
-			words.Plural(counts.Limits, "stack"),
-			formatObjects([]client.ImportObject{{Name: counts.FirstLimited}}, counts.Limits)))
-		next += "\n  --details keeps limits too. To set one by hand, run `drystone limit STACK`."
-	}
-	if counts.Failures > 0 {
-		omitted = append(omitted, "the last error of "+words.Plural(counts.Failures, "job"))
-	}
-	if len(omitted) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("warning: the export omits %s\n  %s\n", strings.Join(omitted, " and "), next)
 }
 
 // writeExport calls write with filter, and sends the export to the writer named to. It shows a

@@ -24,8 +24,8 @@ func addExportFilter(c *cobra.Command) {
 	f.Bool("absolute-times", false,
 		"add the time at which each TTL and delay ends, so that an import does not restart "+
 			"them (default with --before)")
-	f.Bool("details", false, "add the errors and unique names of jobs, the pauses and limits of "+
-		"stacks and the counts of streams, which older releases may not import")
+	f.Bool("details", true, "include the errors and unique names of jobs, the pauses and limits of "+
+		"stacks and the counts of streams; an older release may import only --details=false")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")
 }
 

@@ -4,13 +4,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/respexport"
@@ -33,7 +31,7 @@ func (f *exportFormat) validate(c *cobra.Command, filter export.Filter) error {
 	switch {
 	case f.name != "json" && f.name != "resp":
 		return cli.Usagef("--format must be json or resp")
-	case f.name == "resp" && filter.Details:
+	case f.name == "resp" && filter.Details && c.Flags().Changed("details"):
 		return cli.Usagef("--details needs --format json: Redis has no errors of jobs or pauses")
 	case !c.Flags().Changed("delayed"):
 	case f.name != "resp":
@@ -58,15 +56,9 @@ func printRESP(c *cobra.Command, args []string, g *cli.Globals, filter export.Fi
 		defer os.Remove(file.Name())
 	}
 	defer file.Close()
-	err = withExport(c, args, g, func(write exportFunc) error {
+	err = withExport(c, args, g, false, func(write exportFunc) error {
 		filter.Details = true // to get the counters of all streams
 		err := writeExport(c, file, filter, write)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
-			// A node of release 0.4 rejects the details parameter. It has no stream counters anyway, so
-			// retry without details.
-			filter.Details = false
-			err = writeExport(c, file, filter, write)
-		}
 		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Path == file.Name() {
 			return temporaryFileError(err)
 		}

@@ -39,7 +39,7 @@ the input's group had not finished become pending, for XAUTOCLAIM to take.
 If an import is interrupted, run it again with the same input, at any later
 time: it resumes, and writes nothing twice. --timeout applies to each batch.`,
 		Example: `  drystone import shop.jsonl
-  drystone export nightly.backup --name jobs --details | drystone import --merge
+  drystone export nightly.backup --name jobs | drystone import --merge
   echo '{"type":"key","name":"color","value":"red"}' | drystone import`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {

@@ -75,25 +75,27 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// The page warns of the limits and unique names that an export has omitted.
-func TestExportWarnsOfOmissions(t *testing.T) {
+// The page's export has the pauses, limits and unique names of a queue.
+func TestExportHasDetails(t *testing.T) {
 	t.Parallel()
 	url := cluster(t, 1)
 	store, ctx := connect(t, url), t.Context()
 	must(store.SetLimit(ctx, "mail", client.QueueLimit{Concurrency: 5}, client.WriteOptions{}))(t)
 	must(store.PushUnique(ctx, "mail", "receipt-17", []byte("v"), client.UniqueOptions{}))(t)
+	must(store.Pause(ctx, "mail", client.WriteOptions{}))(t)
 	p := open(t, url+"#data", 1400, 800)
-	p.run(`HTMLAnchorElement.prototype.click = () => {}`) // the browser saves no file
-	p.press(".tools", "Export")
-	p.says("Exported ")
-	if value[bool](p, `document.body.innerText.includes("omits")`) {
-		t.Error("an export of keys has a warning about stacks")
-	}
+	p.run(`const create = URL.createObjectURL;
+		URL.createObjectURL = (blob) => { window.blob = blob; return create(blob); };
+		HTMLAnchorElement.prototype.click = async () => { window.saved = await window.blob.text(); }`)
 	p.press(".choice", "Stacks 1")
 	p.says("top item")
 	p.press(".tools", "Export")
-	p.says("The exported file omits the limit of 1 stack and 1 unique job name.")
+	p.wait("a file", `Boolean(window.saved)`)
+	saved := value[string](p, `window.saved`)
+	for _, detail := range []string{`"paused":true`, `"concurrency":5`, `"receipt-17"`} {
+		if !strings.Contains(saved, detail) {
+			t.Errorf("the export lacks %s: %s", detail, saved)
+		}
+	}
 	p.uncut("export")
-	p.press(".choice", "Keys 0")
-	p.wait("no warning about another list", `!document.querySelector(".omissions")`)
 }

@@ -101,8 +101,9 @@ func TestExportRoundTrip(t *testing.T) {
 			}
 		}
 	}
-	if lines := run("", "export", "--name", "emptied"); strings.Contains(lines, "entries_added") {
-		t.Errorf("release 0.4 cannot import a stream without groups: %s", lines)
+	plain := run("", "export", "--name", "emptied", "--details=false")
+	if strings.Contains(plain, "entries_added") {
+		t.Errorf("release 0.4 cannot import a stream without groups: %s", plain)
 	}
 	lines := run("", "export", "--details")
 	must(ours.FlushAll(t.Context()).Result())

@@ -55,7 +55,8 @@ func TestExportSample(t *testing.T) {
 	}
 	n := proc.Start(t, proc.Options{Nodes: 1}).WaitLeader()
 	e2e.WantExit(t, 0, "import", sample, "--endpoints", n.HTTP)
-	got := e2e.WantExit(t, 0, "export", "--endpoints", n.HTTP)
+	got := e2e.WantExit(t, 0, "export", "--details=false", "--endpoints", n.HTTP)
+	got, _, _ = strings.Cut(got, "warning: the export omits")
 	if diff := cmp.Diff(comparableExport(string(want)), comparableExport(got)); diff != "" {
 		t.Error(diff)
 	}
@@ -84,7 +85,8 @@ func exportRoundTrip(t *testing.T, seed uint64) {
 		poll.Eventually(t, "random writes", func() bool { return writes.Load() >= 100*(step+1) })
 	}
 	var export strings.Builder
-	at, err := newDataUser(t, follower).Export(t.Context(), &export, client.ExportOptions{})
+	options := client.ExportOptions{Details: true}
+	at, err := newDataUser(t, follower).Export(t.Context(), &export, options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,11 @@ func TestQueueDetailsInBackupsAndExports(t *testing.T) {
 	age := waitForQueueAge(t, n, 1)
 	run("kv", "put", "clock", "advances") // a backup has the time of its last entry
 	const deadPath = "/v1/stacks/mails/dead"
-	dead, detailed, plain := n.Get(deadPath), run("export", "--details"), run("export")
+	dead, detailed, plain := n.Get(deadPath), run("export"), run("export", "--details=false")
+	plain, _, warns := strings.Cut(plain, "warning: the export omits")
+	if !warns {
+		t.Error("an export without details does not warn")
+	}
 	if strings.Count(detailed, `"error":"cause`) != 4 || strings.Count(detailed, "failed_at") != 2 ||
 		!strings.Contains(detailed, `"paused":true`) ||
 		regexp.MustCompile("fail|error|paused").MatchString(plain) {

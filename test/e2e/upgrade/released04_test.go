@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,20 +33,25 @@ func TestReleasedExports04(t *testing.T) {
 	}
 }
 
-// wantExport checks that the export of the file BACKUP.backup in dir equals EXPORT.jsonl.
+var pausesOrErrors = regexp.MustCompile(`"(paused|failures?)":`)
+
+// wantExport checks that the export of the file BACKUP.backup in dir equals EXPORT.jsonl. The
+// export has details only if flags has --details.
 func wantExport(t *testing.T, dir, backup, export string, flags ...string) {
 	t.Helper()
 	want, err := os.ReadFile(filepath.Join(dir, export+".jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"export", filepath.Join(dir, backup+".backup")}, flags...)
+	args := append([]string{"export", filepath.Join(dir, backup+".backup"), "--details=false"},
+		flags...)
 	command := exec.CommandContext(t.Context(), proc.Binary(t), args...)
 	var warnings strings.Builder
 	command.Stderr = &warnings
 	got, err := command.Output()
 	omitsNames := export == "export" && readExpected(t, dir).V10 != nil
-	if err != nil || (warnings.Len() > 0) != omitsNames ||
+	omitsOthers := export != "details" && pausesOrErrors.MatchString(e2e.WantExit(t, 0, args[:2]...))
+	if err != nil || (warnings.Len() > 0) != (omitsNames || omitsOthers) ||
 		strings.Contains(warnings.String(), "omits the unique names") != omitsNames {
 		t.Errorf("%q: %v, with the warnings %q", args, err, &warnings)
 	}
@@ -71,6 +77,9 @@ func TestExportAtVersion5(t *testing.T) {
 	want := respclient.Encode([]string{"SELECT", "0"}, []string{"RPUSH", "q", "v"})
 	if got := e2e.WantExit(t, 0, "export", "--format=resp", at); got != string(want) {
 		t.Errorf("the export is %q, want %q", got, want)
+	}
+	if got := e2e.WantExit(t, 0, "export", at); !strings.Contains(got, `"items":["v"]`) {
+		t.Errorf("the export as JSON lines is %q", got)
 	}
 }
 

@@ -89,7 +89,7 @@ func (want *expectedV14) check(t *testing.T, c *proc.Cluster, restored bool, dir
 }
 
 // checkImported checks a node that has imported an export, except for the fields that are lost.
-// An export has the groups even without --details.
+// An export has the groups even without details.
 func (want *expectedV14) checkImported(t *testing.T, n *proc.Node, hasDetails bool, lost []string) {
 	want.Objects.check(t, n, "/v14/within")
 	for stack, queue := range want.Queues {
