@@ -124,19 +124,30 @@ func (d *download) run(ctx context.Context) error {
 // backed up. If the file that it replaces may be another cluster's backup, commit first keeps that
 // file under a second name.
 func (d *download) commit(cluster string) error {
-	if former := findFormerFile(d.filePath, cluster); former != nil {
-		name, err := former.keep()
-		if err != nil {
-			return cli.Errorf("%s is %s, and cannot be kept under another name: %s; no backup was saved",
-				d.path, former.describe(), words.File(err)).
-				WithNext("The file is unchanged. Move it away, or give another FILE.")
-		}
-		d.command.PrintErrf("warning: %s was %s, which is kept as %s\n"+
-			"  The nodes are now cluster %s. If they have lost their data, check the kept file\n"+
-			"  with `inspect`, and restore it. If you have just restored them, or no longer need it,\n"+
-			"  delete it.\n",
-			d.path, former.describe(), words.ShellPath(name), cluster)
+	former := findFormerFile(d.filePath, cluster)
+	if former == nil {
+		return d.commitFile()
 	}
+	name, err := former.keep()
+	if err != nil {
+		former.putBack()
+		return cli.Errorf("%s is %s, and cannot be kept under another name: %s; no backup was saved",
+			d.path, former.describe(), words.File(err)).
+			WithNext("The file is unchanged. Move it away, or give another FILE.")
+	}
+	err = d.commitFile()
+	if err != nil && former.putBack() {
+		return err
+	}
+	d.command.PrintErrf("warning: %s was %s, which is kept as %s\n"+
+		"  The nodes are now cluster %s. If they have lost their data, check the kept file\n"+
+		"  with `inspect`, and restore it. If you have just restored them, or no longer need it,\n"+
+		"  delete it.\n",
+		d.path, former.describe(), words.ShellPath(name), cluster)
+	return err
+}
+
+func (d *download) commitFile() error {
 	if err := d.file.Commit(); err != nil {
 		return d.cannotWrite(err)
 	}

@@ -2,6 +2,7 @@ package recoverycmd
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -27,7 +28,9 @@ var clusterID = regexp.MustCompile(`^[0-9a-f]{1,64}$`)
 type formerFile struct {
 	path    string // not a symbolic link
 	cluster string // "" if readErr is set
+	index   uint64 // the log index of the backup's state
 	readErr error  // why the file's cluster ID could not be read
+	movedTo string // the file's name, if keep had to rename it
 }
 
 // findFormerFile returns the file at path if it must be kept before a backup of cluster replaces
@@ -52,7 +55,7 @@ func findFormerFile(path, cluster string) *formerFile {
 	case !clusterID.MatchString(source.Cluster):
 		return &formerFile{path: path, readErr: errors.New("its cluster ID is invalid")}
 	}
-	return &formerFile{path: path, cluster: source.Cluster}
+	return &formerFile{path: path, cluster: source.Cluster, index: source.Last().Index}
 }
 
 // describe returns a description of the file for messages, such as "the backup of another cluster
@@ -65,8 +68,9 @@ func (f *formerFile) describe() string {
 }
 
 // keep durably stores the file's content under a second name, PATH.CLUSTER or PATH.unknown, and
-// returns that name. If a different file already has the name, keep appends a number to it. The
-// original file stays in place.
+// returns that name. It replaces an older backup of the same cluster. If any other file already has
+// the name, keep appends a number to it. The original file stays in place, unless it can be neither
+// read nor linked. So the caller must call putBack if it does not replace the file.
 func (f *formerFile) keep() (string, error) {
 	first := f.path + "." + f.cluster
 	if f.readErr != nil {
@@ -76,7 +80,11 @@ func (f *formerFile) keep() (string, error) {
 	for number := 2; ; number++ {
 		_, err := os.Lstat(name)
 		if errors.Is(err, fs.ErrNotExist) {
-			if err := f.duplicate(name); err != nil {
+			err := f.duplicate(name)
+			if err != nil && f.readErr != nil && !errors.Is(err, fs.ErrExist) {
+				err = f.moveTo(name)
+			}
+			if err != nil {
 				return "", err
 			}
 			break
@@ -86,12 +94,65 @@ func (f *formerFile) keep() (string, error) {
 		if isDuplicate(name, f.path) { // an earlier run has already kept the file
 			break
 		}
+		if f.supersedes(name) {
+			if err := f.replace(name); err != nil {
+				return "", err
+			}
+			break
+		}
 		name = fmt.Sprintf("%s.%d", first, number)
 	}
 	// Ignore an error of Chmod, as for another user's file or on a file system without modes. The
 	// content is then no more exposed than before, so the new backup should still be saved.
 	_ = os.Chmod(name, 0o600)
 	return name, syncParent(name)
+}
+
+// supersedes reports whether name is a backup of the same cluster that is not newer than the file.
+// It also verifies the whole file, because a damaged backup must not replace an intact one.
+func (f *formerFile) supersedes(name string) bool {
+	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() || f.readErr != nil {
+		return false
+	}
+	kept := findFormerFile(name, "")
+	if kept == nil || kept.cluster != f.cluster || kept.index > f.index {
+		return false
+	}
+	file, err := os.Open(f.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	_, err = backup.Verify(file, "it")
+	return err == nil
+}
+
+// replace atomically gives the existing file name the content of f.
+func (f *formerFile) replace(name string) error {
+	staged := filepath.Join(filepath.Dir(name), "."+rand.Text()+".tmp")
+	if err := f.duplicate(staged); err != nil {
+		return err
+	}
+	defer os.Remove(staged)
+	return os.Rename(staged, name)
+}
+
+// moveTo renames the file. Unlike a link or a copy, that needs no permission for the file itself,
+// which may belong to root after one backup with sudo.
+func (f *formerFile) moveTo(name string) error {
+	if err := os.Rename(f.path, name); err != nil {
+		return err
+	}
+	f.movedTo = name
+	return nil
+}
+
+// putBack undoes moveTo, unless a new file has taken the path. It reports whether it has done so.
+func (f *formerFile) putBack() bool {
+	if _, err := os.Lstat(f.path); f.movedTo == "" || !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	return os.Rename(f.movedTo, f.path) == nil
 }
 
 // duplicate creates name with the file's content, as a hard link or as a copy. If one method fails,
