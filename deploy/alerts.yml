@@ -293,9 +293,11 @@ groups:
       # A new queue may have dead letters in its first sample. So may an old queue after an outage,
       # or when these rules are first loaded, but then the cluster's total has not risen, or has no
       # more samples than the queue.
+      # After a gap in the scrapes of up to a day, it compares with the last count before the gap.
       - alert: DrystoneDeadLettersRising
         expr: >-
           drystone:queue_dead > min_over_time(drystone:queue_dead[15m])
+          or drystone:queue_dead > last_over_time(drystone:queue_dead[1d] offset 15m)
           or (
             drystone:queue_dead > 0
             unless on (job, namespace, cluster, queue)
@@ -307,6 +309,8 @@ groups:
           )
           or on (job, namespace, cluster)
           drystone:items_dead > min_over_time(drystone:items_dead[15m])
+          or on (job, namespace, cluster)
+          drystone:items_dead > last_over_time(drystone:items_dead[1d] offset 15m)
         for: 1m
         labels: {severity: warning}
         annotations:

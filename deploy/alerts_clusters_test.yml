@@ -296,6 +296,29 @@ tests:
       - {alertname: DrystoneDeadLettersRising, eval_time: 183m, exp_alerts: []}
       - {alertname: DrystoneDeadLettersRising, eval_time: 193m, exp_alerts: []}
 
+  - name: jobs die during a gap of two hours, in a cluster with --queue-metrics and in one without
+    interval: 1m
+    input_series:
+      - {series: 'drystone_queue_items{job="drystone",instance="a",db="0",queue="mails",state="dead"}', values: 1x19 stale _x119 3x30}
+      - {series: 'drystone_queue_items{job="drystone",instance="a",db="0",queue="bills",state="dead"}', values: 2x19 stale _x119 2x30}
+      - {series: 'drystone_items_dead{job="drystone",instance="a"}', values: 3x19 stale _x119 5x30}
+      - {series: 'drystone_items_dead{job="other",instance="b"}', values: 0x19 stale _x119 3x30}
+    alert_rule_test:
+      - alertname: DrystoneDeadLettersRising
+        eval_time: 145m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone, queue: mails}
+            exp_annotations:
+              summary: "mails has new dead letters"
+              dashboard_url: "/#queues?name=mails&tab=dead"
+              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+          - exp_labels: {severity: warning, job: other}
+            exp_annotations:
+              summary: "A queue has new dead letters"
+              dashboard_url: "/#queues"
+              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+      - {alertname: DrystoneDeadLettersRising, eval_time: 160m, exp_alerts: []}
+
   - name: old dead letters are not new when their queue first gets metrics
     interval: 1m
     input_series:
