@@ -64,8 +64,14 @@ func (k *Keyring) reviewHTTP(former *identity, next *selection, peersRefuse bool
 		}
 	}
 	if suspicion != nil {
-		suspicion = fmt.Errorf("%w. The certificate is in force, and clients may refuse it: fix the "+
-			"file, or restart the node if the change is intended", suspicion)
+		// A restart loads the file as it is, and forgets the baseline that excuses a part of its chain.
+		// So advise a restart only if the node would then find no fault with the file.
+		advice := "fix the file, so that it has a valid certificate and only its valid chain"
+		if chosen == next.http && chosen.checkIssuers(nil, next.peerCA, now) == nil {
+			advice = "fix the file, or restart the node if the change is intended"
+		}
+		suspicion = fmt.Errorf("%w. The certificate is in force, and clients may refuse it: %s",
+			suspicion, advice)
 	}
 	k.warn(warning.CertificateSuspect, "http", suspicion)
 	return chosen

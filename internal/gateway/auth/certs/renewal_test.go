@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,10 +78,28 @@ func TestRenewalThatSomeClientsAcceptIsTaken(t *testing.T) {
 				next[0] = reissueLeaf(next[0], root, first, second, foreign, below, rekeyed)
 			}
 			if c.warning != "" {
+				advised := strings.Contains(k.warnings(), "restart the node")
+				if after := openHTTP(t, next).warnings(); advised != (after == "") {
+					t.Errorf("the warning is %q, and after a restart %q", k.warnings(), after)
+				}
 				k.mustTake(t, c.former...)
 				k.expect(t, "", "")
 			}
 		})
+	}
+}
+
+// The former certificate stays in force, and a restart would load the expired one.
+func TestSuspectCertificateAdvisesNoRestartWithAnUnusableFile(t *testing.T) {
+	root, other := certstest.Root("root"), certstest.Root("other")
+	k := openHTTP(t, certList{root.Node()})
+	k.mustTake(t, other.Node())
+	k.expect(t, warning.CertificateSuspect, "restart the node")
+	certstest.Write(t, k.config.HTTP.Cert, other.Node(certstest.Days(-9, -1)))
+	k.settle()
+	if all := k.warnings(); !strings.Contains(all, "may refuse it") ||
+		strings.Contains(all, "restart the node") {
+		t.Errorf("the warnings are %q", all)
 	}
 }
 
