@@ -184,7 +184,7 @@ class ConnectionTest(TestCase):
         self.tune(_connection, MAX_IDLE_SECONDS=-1)
         self.queue.enqueue(1)
         self.queue.enqueue(2)
-        self.assertEqual(len(self.node.connections), 2)
+        self.assertEqual(len({request.port for request in self.node.requests}), 2)
 
     def test_forked_child_has_its_own_connection(self):
         self.queue.enqueue("parent")

@@ -18,6 +18,7 @@ from ._settings import Endpoint, Settings, load_tls
 
 MAX_IDLE_CONNECTIONS = 64  # for each endpoint
 MAX_IDLE_SECONDS = 50.0  # Many proxies and firewalls drop a connection after a minute.
+STATUS_PATH = "/v1/status"
 CHUNK_BYTES = 64 << 10  # A larger body is announced first, and then sent in chunks of this size.
 CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: ([0-9]{1,9})\r\n")
 
@@ -35,6 +36,7 @@ class Attempt:
     interrupt: Interrupt | None = None  # ends the wait for the response with Interrupted
     has_begun_upload: bool = False  # The endpoint has asked for a large body.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
+    was_bare: bool = False  # Of a request for the status: a proxy has removed its headers.
 
 
 class PlainRefusedError(Exception):
@@ -104,11 +106,12 @@ class Pool:
                 source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
             with http.client.HTTPResponse(source, method=attempt.method) as response:
                 self.write_request(sock, endpoint, attempt, response)
-                content = read_plain_success(response)
+                content = None if attempt.target == STATUS_PATH else read_plain_success(response)
                 if content is not None:
                     is_reusable = True
                     return 200, content
                 response.begin()
+                attempt.was_bare = response.getheader("Drystone-Bare-Request") == "true"
                 content = response.read()
             # After an error, a load balancer should get the chance to choose another node.
             is_reusable = response.status == 200 and not response.will_close
