@@ -8,7 +8,6 @@ import (
 
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
-	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
 
 func TestOptionsAreValidated(t *testing.T) {
@@ -56,24 +55,19 @@ func TestOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// A rule that is new to Options must not keep a member from starting.
-func TestEmptyFlagOnlyWarnsAMember(t *testing.T) {
+// With an unset variable, a member would restart without its tokens.
+func TestEmptyFlagStopsAMember(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		s, log := newJobs(), &warningtest.Log{}
-		var flags []string
-		c := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
-			o.Flags = flags
-			o.Log = log.Logger()
-			return s.app.Start(o)
-		})
-		if _, err := s.add.Call(t.Context(), c.node(0), "one"); err != nil {
-			t.Fatal(err)
+		j := newJoiners(t)
+		var o drystone.Options
+		j.found(&o).Close()
+		o.Flags = []string{"--tokens", ""}
+		n, err := j.app.Start(connect(j.network, o))
+		if err == nil {
+			n.Close()
 		}
-		flags = []string{"--backup-to="}
-		c.stop(0)
-		c.start(0)
-		if !strings.Contains(log.String(), "--backup-to is empty, perhaps") {
-			t.Errorf("the log is %s", log)
+		if err == nil || !strings.Contains(err.Error(), "--tokens is empty") {
+			t.Errorf("Start returns %v", err)
 		}
 	})
 }

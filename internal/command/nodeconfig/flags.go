@@ -67,11 +67,9 @@ type Input struct {
 	// warnings holds the warnings about Options.Flags and --id auto. Resolve adds them to
 	// Plan.Warnings.
 	warnings []string
-	// emptyFlag is the error about an empty value in Options.Flags, or nil; see Plan.checkEmptyFlag.
-	emptyFlag error
-	autoID    bool // --id auto
-	cluster   string
-	resp      RESP
+	autoID   bool // --id auto
+	cluster  string
+	resp     RESP
 
 	heartbeat   time.Duration
 	election    time.Duration

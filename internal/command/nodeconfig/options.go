@@ -55,18 +55,9 @@ func ForOptions(program Program, flags []string) (Input, error) {
 		}
 	})
 	if empty := CheckEmptyFlags(fs); empty != nil {
-		in.emptyFlag = failure.Usage("Options.Flags: %v", empty)
+		return in, failure.Usage("Options.Flags: %v", empty)
 	}
 	return in, err
-}
-
-// checkEmptyFlag returns the error about an empty value in Options.Flags. A member only gets a
-// warning, because the Options with which it has run must still start it.
-func (p *Plan) checkEmptyFlag() error {
-	if p.input.emptyFlag == nil {
-		return nil
-	}
-	return p.refuseUnlessMember(p.input.emptyFlag)
 }
 
 // setting returns the name by which the user knows a flag, for messages: "--peer" for serve, and

@@ -48,8 +48,8 @@ type Plan struct {
 func Resolve(in Input) (*Plan, error) {
 	p := &Plan{input: &in}
 	for _, step := range []func() error{
-		p.setIdentity, p.checkEmptyFlag, p.setNonVoter, in.CheckBounds, p.setHTTP, p.setPeers,
-		p.setRESP, p.checkSecurity, p.checkDir,
+		p.setIdentity, p.setNonVoter, in.CheckBounds, p.setHTTP, p.setPeers, p.setRESP,
+		p.checkSecurity, p.checkDir,
 	} {
 		if err := step(); err != nil {
 			return nil, err
