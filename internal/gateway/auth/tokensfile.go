@@ -69,6 +69,18 @@ func (g Grant) includes(other Grant) bool {
 		strings.HasPrefix(other.Prefix, g.Prefix)
 }
 
+// limitedTo returns g without anything that other does not allow. ok is false if the two have no
+// role or no prefix in common.
+func (g Grant) limitedTo(other Grant) (_ Grant, ok bool) {
+	if g.Role.Includes(other.Role) {
+		g.Role = other.Role
+	}
+	if strings.HasPrefix(other.Prefix, g.Prefix) {
+		g.Prefix = other.Prefix
+	}
+	return g, other.Role.Includes(g.Role) && strings.HasPrefix(g.Prefix, other.Prefix)
+}
+
 // Line returns the line of a tokens file, with its newline, that gives the grant to a token. The
 // grant must be valid.
 func (g Grant) Line(token string) string { return g.lineFor(HashOf(token)) }

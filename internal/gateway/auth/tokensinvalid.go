@@ -56,11 +56,12 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 func isHashField(field string) bool { return strings.HasPrefix(strings.ToLower(field), "sha256:") }
 
 // isEditOf reports whether the file is a complete tokens file, and so can revoke some of the tokens
-// in force. A file that ends in the middle of a known token's line is not complete.
+// in force. A file that ends in the middle of a known token's only line is not complete.
 func (file *invalidTokens) isEditOf(inForce Tokens) bool {
 	isTokensFile := file.hasHashField
 	for hash, grant := range inForce {
-		if file.unfinished != "" && strings.HasPrefix(grant.lineFor(hash), file.unfinished) {
+		isCut := file.unfinished != "" && strings.HasPrefix(grant.lineFor(hash), file.unfinished)
+		if isCut && file.grants[hash] == nil {
 			return false
 		}
 		isTokensFile = isTokensFile || file.mistyped[hash]
@@ -69,8 +70,8 @@ func (file *invalidTokens) isEditOf(inForce Tokens) bool {
 }
 
 // remaining returns the tokens that the file has not revoked, out of those in force and those of
-// the last valid file. A token whose own line is invalid keeps its grant. A valid line can lower or
-// change a grant, but the file adds no token and does not widen a grant.
+// the last valid file. A token whose own line is invalid keeps its grant. A valid line can restrict or
+// rename a grant, but the file adds no token and does not widen a grant.
 func (file *invalidTokens) remaining(inForce, lastValid Tokens) Tokens {
 	known := maps.Clone(lastValid)
 	maps.Copy(known, inForce)
@@ -82,7 +83,9 @@ func (file *invalidTokens) remaining(inForce, lastValid Tokens) Tokens {
 		case slices.ContainsFunc(grants, func(g Grant) bool { return g.includes(former) }):
 			tokens[hash] = former
 		case len(grants) > 0:
-			tokens[hash] = grants[0]
+			if common, ok := grants[0].limitedTo(former); ok {
+				tokens[hash] = common
+			}
 		case file.mistyped[hash] && isInForce:
 			tokens[hash] = former
 		}

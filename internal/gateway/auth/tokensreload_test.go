@@ -67,8 +67,14 @@ func TestTokensFileChanges(t *testing.T) {
 		"typo, commented out":     {[]step{{a + typo + "\t;" + b, due}}, []string{a}, invalid},
 		"typo, hash in a comment": {[]step{{a + "typo # " + b, due}}, []string{a}, invalid},
 		"typo, lowered":           {[]step{{lowerA + b + typo, due}}, []string{lowerA + b}, invalid},
-		"typo, other prefix":      {[]step{{movedA + b + typo, due}}, []string{movedA + b}, invalid},
+		"typo, other prefix":      {[]step{{movedA + b + typo, due}}, []string{b}, invalid},
 		"typo, renamed":           {[]step{{renamedA + b + typo, due}}, []string{renamedA + b}, invalid},
+		"typo, renamed and raised": {
+			[]step{{"z" + line("a", operation.Admin, "")[1:] + b + typo, 9 * second}},
+			[]string{renamedA + b}, invalid},
+		"typo, lowered and widened": {
+			[]step{{line("a", operation.Reader, "") + b + typo, 9 * second}}, []string{lowerA + b}, invalid},
+		"a stray letter at the end": {[]step{{a + "a", due}}, []string{a}, invalid},
 		"typo, added and raised": {
 			[]step{{line("a", operation.Admin, "") + b + c + typo, 9 * second}}, nil, invalid},
 		"typo, BOM and CRLF": {
