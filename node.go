@@ -92,8 +92,9 @@ func (n *Node) With(o client.CallOptions) Caller { return n.calls.With(o) }
 // /v1/status. To mount the node below a path in your own server, wrap it in http.StripPrefix.
 //
 // Without --tokens or --insecure-bind in Options.Flags, a request gets only the role write if it
-// arrives at an address other than loopback, or has the header Forwarded or X-Forwarded-For. It can
-// then call every operation, but cannot take a backup or change the members or the settings.
+// arrives at an address other than loopback, or has the header Forwarded, X-Forwarded-For or
+// X-Real-IP. It can then call every operation, but cannot take a backup or change the members or
+// the settings.
 func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.server.Handler().ServeHTTP(w, r)
 }

@@ -134,6 +134,8 @@ func (g *Globals) AdviseTLS(e *client.Error) string {
 func (g *Globals) adviseToken(e *client.Error) string {
 	where := "--token or " + g.App.Env("token")
 	switch {
+	case e.Is(client.ErrForbidden) && strings.Contains(e.Next, "Options.Flags"):
+		return "" // a mounted node without tokens gives its own advice, and no token would help
 	case e.Is(client.ErrForbidden):
 		return "Give a token that allows this command in " + where + "."
 	case !e.Is(client.ErrUnauthenticated):

@@ -13,8 +13,10 @@ const testRemoteAddr = "192.0.2.1:1234"
 // isRemote reports whether a request has come through a proxy, or has arrived at an address that
 // other machines may reach.
 func isRemote(r *http.Request) bool {
-	if r.Header["Forwarded"] != nil || r.Header["X-Forwarded-For"] != nil {
-		return true
+	for _, name := range [...]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
+		if r.Header[name] != nil {
+			return true
+		}
 	}
 	switch local := r.Context().Value(http.LocalAddrContextKey).(type) {
 	case *net.UnixAddr:
