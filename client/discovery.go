@@ -29,8 +29,10 @@ func (c *Client) verifyEndpoint(ctx context.Context, e *endpoint, timeout time.D
 func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duration) (
 	*Status, *Error,
 ) {
-	// The node reports if a proxy has removed the Content-Type: see attempt.dropsHeaders.
-	k := &call{method: http.MethodGet, path: "/v1/status", contentType: jsonType}
+	// The node reports if a proxy has removed both of these headers: see attempt.dropsHeaders.
+	k := &call{
+		method: http.MethodGet, path: "/v1/status", contentType: jsonType, headers: requiresType,
+	}
 	a := newAttempt(k, e.url, e, attemptPlan{timeout: timeout})
 	r, err := c.exchange(mayDial(ctx), a)
 	if err != nil {

@@ -177,9 +177,7 @@ func (c *Client) setHeader(a *attempt, set func(name, value string)) {
 	for name, value := range k.headers {
 		set(name, value)
 	}
-	if contentType := k.announcedType(); contentType != "" {
-		set("Content-Type", contentType)
-	}
+	k.announce(set)
 	if k.key != "" {
 		set("Idempotency-Key", QuoteKey(k.key))
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"net/http"
+	"strings"
 )
 
 // A proxy may pass on only the headers that it knows. A write that lost its condition or its
@@ -10,8 +11,8 @@ import (
 // lists those headers in a parameter of its Content-Type, and a node refuses it if one is missing.
 // Nodes of 0.14 ignore the parameter, whereas they refuse an unknown query parameter.
 //
-// The loss of Content-Type itself is detected in two other ways: see requiresType and
-// dropsHeaders.
+// The header Drystone-Requires has the same list, in case Content-Type is lost. The status shows
+// whether a proxy removes both: see dropsHeaders.
 
 const (
 	jsonType = "application/json"
@@ -24,36 +25,51 @@ const (
 // Content-Type were lost.
 var requiresType = map[string]string{"Drystone-Requires": "Content-Type"}
 
-// announcedType returns the Content-Type of a request, with the headers that must arrive with it.
-func (k *call) announcedType() string {
-	var names string
+// announce calls set for the Content-Type of a request, and for the list of its required headers.
+func (k *call) announce(set func(name, value string)) {
+	list := k.requiredHeaders()
+	if contentType := announcedType(k.contentType, list); contentType != "" {
+		set("Content-Type", contentType)
+	}
+	if list != "" && k.headers["Drystone-Requires"] == "" { // with requiresType, the type suffices
+		set("Drystone-Requires", list)
+	}
+}
+
+// requiredHeaders returns the names of the headers that must arrive with a request, joined by +.
+func (k *call) requiredHeaders() (list string) {
 	switch {
 	case k.key != "":
-		names = "+Idempotency-Key"
+		list = "Idempotency-Key"
 	case k.session != nil:
-		names = "+Drystone-Session" // a node requires Drystone-Seq with it
+		list = "Drystone-Session" // a node requires Drystone-Seq with it
 	}
 	for _, name := range [...]string{"If-Match", "If-None-Match"} {
 		if k.headers[name] != "" {
-			names += "+" + name
+			list += "+" + name
 		}
 	}
-	switch {
-	case names == "":
-		return k.contentType
-	// Most writes have only a key, and these constants save them an allocation.
-	case names == "+Idempotency-Key" && k.contentType == bytesType:
-		return bytesType + requiresParameter + "Idempotency-Key"
-	case names == "+Idempotency-Key" && k.contentType == jsonType:
-		return jsonType + requiresParameter + "Idempotency-Key"
-	case names == "+Idempotency-Key" && k.contentType == "":
-		return textType + requiresParameter + "Idempotency-Key"
-	}
-	return cmp.Or(k.contentType, textType) + requiresParameter + names[1:]
+	return strings.TrimPrefix(list, "+")
 }
 
-// dropsHeaders reports whether an attempt would send a write through a proxy that removes even
-// Content-Type, so that the node could not notice a loss. The status of the node has reported that.
+// announcedType returns a Content-Type with a list of required headers.
+func announcedType(contentType, list string) string {
+	switch {
+	case list == "":
+		return contentType
+	// Most writes have only a key, and these constants save them an allocation.
+	case list == "Idempotency-Key" && contentType == bytesType:
+		return bytesType + requiresParameter + "Idempotency-Key"
+	case list == "Idempotency-Key" && contentType == jsonType:
+		return jsonType + requiresParameter + "Idempotency-Key"
+	case list == "Idempotency-Key" && contentType == "":
+		return textType + requiresParameter + "Idempotency-Key"
+	}
+	return cmp.Or(contentType, textType) + requiresParameter + list
+}
+
+// dropsHeaders reports whether an attempt would send a write through a proxy that removes both
+// lists, so that the node could not notice a loss. The status of the node has reported that.
 func (a *attempt) dropsHeaders() bool {
 	return a.sends && a.call.write && a.endpoint != nil && a.endpoint.dropsHeaders.Load()
 }

@@ -24,8 +24,11 @@ func TestRequiredHeadersAreAnnounced(t *testing.T) {
 		{call{contentType: bytesType, key: "k", headers: match},
 			bytesType + requires + "Idempotency-Key+If-Match"},
 	} {
-		if got := c.call.announcedType(); got != c.want {
-			t.Errorf("got %q, want %q", got, c.want)
+		got := http.Header{}
+		c.call.announce(got.Set)
+		_, list, _ := strings.Cut(c.want, requires)
+		if got.Get("Content-Type") != c.want || got.Get("Drystone-Requires") != list {
+			t.Errorf("got %q, want the type %q", got, c.want)
 		}
 	}
 }
@@ -33,7 +36,7 @@ func TestRequiredHeadersAreAnnounced(t *testing.T) {
 func TestRequiredHeadersOfUsualWritesAllocateNothing(t *testing.T) {
 	for _, contentType := range []string{"", bytesType, jsonType} {
 		k := call{contentType: contentType, key: "k"}
-		if n := testing.AllocsPerRun(10, func() { k.announcedType() }); n > 0 {
+		if n := testing.AllocsPerRun(10, func() { k.announce(func(_, _ string) {}) }); n > 0 {
 			t.Errorf("the type %q takes %v allocations", contentType, n)
 		}
 	}
@@ -44,7 +47,8 @@ func TestProxyRemovesAllHeaders(t *testing.T) {
 		n := newNode(t, hasValue(), pushed)
 		var isFixed atomic.Bool
 		proxy := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !isFixed.Load() || r.Header.Get("Content-Type") == "" {
+			if !isFixed.Load() || r.Header.Get("Content-Type") == "" ||
+				r.Header.Get("Drystone-Requires") == "" {
 				w.Header().Set("Drystone-Bare-Request", "true")
 			}
 			n.ServeHTTP(w, r)

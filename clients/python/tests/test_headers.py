@@ -13,6 +13,12 @@ class HeadersTest(TestCase):
             self.queue.enqueue(1)
         self.assertEqual(self.node.requests, [])
 
+    def test_key_is_announced_twice(self):
+        self.queue.enqueue(1)
+        headers = self.node.requests[0].headers
+        self.assertTrue(headers["Content-Type"].endswith("drystone-requires=Idempotency-Key"))
+        self.assertEqual(headers["Drystone-Requires"], "Idempotency-Key")
+
     def test_another_endpoint_passes_them_on(self):
         other = self.start_node()
         self.node.script("status", BARE)

@@ -41,8 +41,14 @@ func TestTokenGuard(t *testing.T) {
 		response, err := Do(t.Context(), http.MethodGet, c.origin+"/base/v1/status",
 			Credentials{Token: "secret"}, nil)
 		Default.Transport = nil
+		if isRedirect := c.port.location != ""; (err != nil) != isRedirect {
+			t.Fatalf("%s with status %d returns %v", c.origin, c.port.status, err)
+		}
 		if err == nil {
 			response.Body.Close()
+			if response.StatusCode != c.port.status {
+				t.Errorf("the caller gets status %d, want %d", response.StatusCode, c.port.status)
+			}
 		}
 		if !slices.Equal(c.port.requests, c.want) {
 			t.Errorf("%s with status %d got %q, want %q", c.origin, c.port.status, c.port.requests, c.want)

@@ -60,7 +60,7 @@ var hotRequests = []struct {
 		"Idempotency-Key: \"slot:ABC:12\"\r\n" + curlValue, 6},
 	{"announced", "POST /v1/stacks/jobs/push" + curlHead + "Idempotency-Key: \"slot:ABC:13\"\r\n" +
 		"Content-Type: application/octet-stream; drystone-requires=Idempotency-Key\r\n" +
-		"Content-Length: 1\r\n\r\nv", 6},
+		"Drystone-Requires: Idempotency-Key\r\nContent-Length: 1\r\n\r\nv", 6},
 }
 
 // repeatRequest serves hotRequests up to the i-th over TCP, and returns a function that sends that

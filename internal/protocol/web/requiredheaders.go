@@ -14,8 +14,8 @@ import (
 //
 //	Content-Type: application/json; drystone-requires=Idempotency-Key+If-Match
 //
-// The header Drystone-Requires takes the same list, so that it can name Content-Type itself.
-// Neither list is part of the command.
+// The header Drystone-Requires takes the same list, in case Content-Type is lost. It can also name
+// Content-Type itself. Neither list is part of the command.
 const requiresParameter = "drystone-requires"
 
 // checkRequiredHeaders refuses a write that lacks a header which its client has announced.
@@ -68,12 +68,11 @@ func withoutRequires(contentType string) string {
 	return contentType
 }
 
-// reportBareRequest sets the response header Drystone-Bare-Request if the request lacks two headers
-// that the Go client sends when it identifies a node. It and the dashboard then send no writes,
-// because their proxy would remove the list of required headers too. Content-Type alone would not
-// show that, because some proxies remove it only from requests without a body.
+// reportBareRequest sets the response header Drystone-Bare-Request if the request lacks both headers
+// that can have the list. Our clients send both when they request the status. They then send no
+// writes, because their proxy would remove the list too.
 func (x *Exchange) reportBareRequest() {
-	if x.r.Header["Content-Type"] == nil && x.r.Header["Drystone-Timeout"] == nil {
+	if x.r.Header["Content-Type"] == nil && x.r.Header["Drystone-Requires"] == nil {
 		x.w.Header()["Drystone-Bare-Request"] = headerTrue
 	}
 }

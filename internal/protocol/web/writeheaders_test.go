@@ -111,10 +111,12 @@ func TestRequiredHeadersIncludeContentType(t *testing.T) {
 	f := apitest.Start(t)
 	f.Call("POST", "/v1/stacks/s/push", []byte(`{"values":["a"]}`),
 		"Drystone-Requires", "Content-Type").WantProblem(t, 400, "bad_request", "not_applied")
-	for want, headers := range map[string][]string{"true": nil, "": {"Drystone-Timeout", "1s"}} {
-		got := f.Call("GET", "/v1/status", nil, headers...).Header.Get("Drystone-Bare-Request")
+	for name, want := range map[string]string{
+		"Drystone-Timeout": "true", "Drystone-Requires": "", "Content-Type": "",
+	} {
+		got := f.Call("GET", "/v1/status", nil, name, "1s").Header.Get("Drystone-Bare-Request")
 		if got != want {
-			t.Errorf("with the headers %q, Drystone-Bare-Request is %q", headers, got)
+			t.Errorf("with only the header %s, Drystone-Bare-Request is %q", name, got)
 		}
 	}
 }

@@ -102,7 +102,19 @@ function announce(headers) {
   const names = ["Idempotency-Key", "If-Match", "If-None-Match"].filter((name) => headers[name]);
   if (names.length === 0) return headers;
   const type = headers["Content-Type"] || "text/plain";
-  return { ...headers, "Content-Type": `${type}; drystone-requires=${names.join("+")}` };
+  const list = names.join("+");
+  return { ...headers, "Content-Type": `${type}; drystone-requires=${list}`, ...requires(list) };
+}
+
+/**
+ * Returns the header that has a list of required headers in case Content-Type is lost. Only the
+ * page's own node gets it, because other members do not allow it in a cross-origin request.
+ * @param {string} list
+ * @returns {Object<string,string>}
+ */
+function requires(list) {
+  const isOwnNode = endpoints.current === home;
+  return isOwnNode ? { "Drystone-Requires": list } : {};
 }
 
 /** @type {typeof call} */
@@ -124,6 +136,7 @@ async function send(method, path, body, headers) {
       signal: AbortSignal.timeout(timeoutMs),
       headers: announce({
         ...(json || isStatus ? { "Content-Type": "application/json" } : {}),
+        ...(isStatus ? requires("Content-Type") : {}),
         ...authorization(),
         ...headers,
       }),

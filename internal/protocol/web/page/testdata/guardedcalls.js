@@ -36,6 +36,9 @@ assert.equal(
   sent[0].headers["Content-Type"],
   "text/plain; drystone-requires=Idempotency-Key+If-Match",
 );
+assert.equal(sent[0].headers["Drystone-Requires"], "Idempotency-Key+If-Match");
+await trace("GET", "v1/status");
+assert.equal(sent[0].headers["Drystone-Requires"], "Content-Type");
 
 respond = () => new Response("{}", { headers: { "Drystone-Bare-Request": "true" } });
 await trace("GET", "v1/status");
