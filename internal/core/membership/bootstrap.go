@@ -49,9 +49,12 @@ func (m *Membership) checkFounder(h wire.Hello) wire.HelloReply {
 	return wire.HelloReply{}
 }
 
-func (m *Membership) meetFounder(h wire.Hello) {
+func (m *Membership) meetFounder(now uint64, h wire.Hello) {
 	founder := storage.PeerIdentity{Node: h.Node, Incarnation: h.Incarnation, Peer: h.Peer}
 	isNew, _ := m.bootstrap.Meet(founder) // Check has refused any peer for which this would fail
+	if isNew && m.bootstrap.Complete() {
+		m.listenAsFounder(now)
+	}
 	if isNew && m.Hello().Lineup != "" {
 		m.hangUpAll() // reconnect, to show the peers which founders this node has met
 	}

@@ -20,8 +20,8 @@ import (
 // Restored data is exempt, because its operator has chosen to give up the old cluster.
 
 const (
-	// founderListenMs is how long a founder listens after its start. A member that was refused dials
-	// again after up to 1,500 ms, and the rest is for a handshake on a slow link.
+	// founderListenMs is how long a founder listens. A member that was refused dials again after up to
+	// 1,500 ms, and the rest is for a handshake on a slow link.
 	founderListenMs = 2500
 
 	// callsEndMs is the silence after which a founder takes the callers for stopped.
@@ -34,7 +34,7 @@ const (
 // callers is the state of a node without a cluster that listens for members of another cluster.
 type callers struct {
 	isListening bool   // a call of Woken is pending, before which the node forms no cluster
-	untilMs     uint64 // the time at which the last call stops counting
+	untilMs     uint64 // the time at which the listening ends
 
 	cluster string             // the cluster of the last caller; "" if there is none
 	nodes   map[uint64]*caller // the callers from that cluster, by node ID
@@ -52,8 +52,18 @@ func (m *Membership) mayFound() bool {
 	return m.bootstrap != nil || m.joining != nil && m.joining.isWaiting
 }
 
+// listenAsFounder begins founderListenMs. A founder does so at its start, and again once it has met
+// all other founders: until then its name may not have led to it, as after a move to a new IP
+// address.
+func (m *Membership) listenAsFounder(now uint64) {
+	if m.config.IsExposed && m.mayFound() {
+		m.listenForCallers(now, founderListenMs)
+	}
+}
+
 // listenForCallers keeps this node from forming a cluster for at least so many ms.
-func (m *Membership) listenForCallers(ms uint64) {
+func (m *Membership) listenForCallers(now, ms uint64) {
+	m.callers.untilMs = max(m.callers.untilMs, now+ms)
 	if !m.callers.isListening {
 		m.callers.isListening = true
 		m.effects.WakeMs = ms
@@ -73,12 +83,10 @@ func (m *Membership) recordCaller(now uint64, h wire.Hello) {
 	if c.nodes[h.Node] == nil && len(c.nodes) < maxCallers {
 		c.nodes[h.Node] = &caller{address: h.Peer}
 	}
-	c.untilMs = now + callsEndMs
-	m.listenForCallers(callsEndMs)
+	m.listenForCallers(now, callsEndMs)
 }
 
-// endListening continues the founding of a cluster, unless a call has arrived in the last
-// callsEndMs.
+// endListening continues the founding of a cluster, unless the listening was extended.
 func (m *Membership) endListening(now uint64) {
 	if now < m.callers.untilMs {
 		m.effects.WakeMs = m.callers.untilMs - now

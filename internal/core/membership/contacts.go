@@ -68,7 +68,7 @@ func (m *Membership) Met(now uint64, h wire.Hello) {
 		m.updateDials()
 	}
 	if m.bootstrap != nil {
-		m.meetFounder(h)
+		m.meetFounder(now, h)
 	}
 }
 

@@ -35,6 +35,14 @@ type successor struct {
 	address string // the address of that dial
 }
 
+// succeeds reports whether a hello comes from a cluster that was restored or recovered from this
+// one. An origin names only the last of the old clusters. So if this cluster has no origin of its
+// own, any restored cluster counts.
+func (m *Membership) succeeds(h wire.Hello) bool {
+	id := &m.identity
+	return m.isForeign(h) && (h.Origin == id.Cluster || h.Origin != "" && id.Origin.IsZero())
+}
+
 // isForeign reports whether a hello comes from a member of another cluster.
 func (m *Membership) isForeign(h wire.Hello) bool {
 	// members.Valid checks an incarnation, but a cluster ID has the same format.
@@ -81,7 +89,7 @@ func (m *Membership) callingCluster(now uint64) string {
 // or recovered from this one. answer is the hello of the node at address, or zero.
 func (m *Membership) recordSuccessor(c *contact, address string, answer wire.Hello) {
 	switch {
-	case m.isMember() && m.isForeign(answer) && answer.Origin == m.identity.Cluster:
+	case m.isMember() && m.succeeds(answer):
 		c.successor = successor{cluster: answer.Cluster, address: address}
 	case address == c.successor.address:
 		c.successor = successor{}

@@ -34,7 +34,11 @@ type listedCheck struct {
 // must not start Raft while IsAskingListed is true, nor if LockedOut is true afterwards.
 func (m *Membership) AskListed(now uint64, latest *members.Configuration) {
 	isOther := func(e members.Entry) bool { return e.Node != m.identity.Node && e.Incarnation != "" }
-	addresses := m.appendPeers(nil, m.givenAddresses()...)
+	// Ask the entry of this node's ID too. Every node that has run with default flags has the ID 1, so
+	// that entry may be another node's.
+	addresses := slices.Compact(slices.Sorted(slices.Values(
+		slices.Concat(m.config.Hints, m.config.Join))))
+	addresses = slices.DeleteFunc(addresses, func(a string) bool { return a == m.config.Hello.Peer })
 	hasJoined := m.identity.Admitted > 0 // its log may not list any other member yet
 	if hasJoined || slices.ContainsFunc(latest.Roster, isOther) || len(addresses) == 0 {
 		return
@@ -71,21 +75,25 @@ func (m *Membership) onListedAnswered(address string, answer wire.Hello) {
 }
 
 // servesOtherData reports whether a hello at a lone node comes from a process that may serve
-// clients too. That includes a copy of this node's directory, which has the same cluster ID. A
-// member of the cluster from which this one was restored never counts.
+// clients too. That includes a copy of this node's directory, which has the same cluster ID.
+//
+// No old member may stop a restore, and an origin names only the last of the old clusters. So a
+// restored node counts only another restore of the same cluster, or a restore of its own.
 func (m *Membership) servesOtherData(h wire.Hello) bool {
+	id := &m.identity
 	isQuarantined := h.Features&wire.FeatureRepair != 0
-	return h.Cluster != "" && h.Cluster != m.identity.Origin.Cluster && !isQuarantined &&
-		!m.isOwnHello(h)
+	mayBeOldMember := !id.Origin.IsZero() && h.Origin != id.Origin.Cluster && h.Origin != id.Cluster
+	return h.Cluster != "" && !isQuarantined && !mayBeOldMember && !m.isOwnHello(h)
 }
 
 func formatListedConflict(address string, answer wire.Hello) string {
 	return fmt.Sprintf("this node has formed a cluster alone, and serves no client, because the node "+
 		"at %s in --cluster runs a separate cluster (%s), and the two would not share writes. To keep "+
-		"that node's data, stop this node, move its directory away, and start it with --join "+
-		"(Options.Join). To keep this node's data, do that with the other node, and restart this one. "+
-		"If both clusters are intended, correct --cluster", words.Quote(address),
-		words.Escape(answer.Cluster))
+		"that node's data, give it position %d in --cluster on all machines, because that is its ID. "+
+		"Then stop this node, move its directory away, and start it with --join (Options.Join) and the "+
+		"ID of its own position. To keep this node's data, do the same the other way round, and "+
+		"restart this node. If both clusters are intended, correct --cluster", words.Quote(address),
+		words.Escape(answer.Cluster), answer.Node)
 }
 
 // listedObstacle returns why a lone node does not serve, or "" if the listed nodes are no obstacle.

@@ -122,9 +122,7 @@ func New(opened storage.Startup, c Config) *Membership {
 		}
 		m.beginBootstrap()
 	}
-	if c.IsExposed && m.mayFound() {
-		m.listenForCallers(founderListenMs)
-	}
+	m.listenAsFounder(0)
 	m.updateDials()
 	return m
 }

@@ -68,6 +68,22 @@ func TestCallersDelayAFounder(t *testing.T) {
 	}
 }
 
+// The founders' names lead to them only after they have listened, as with a stale DNS cache.
+func TestFounderListensAgainOnceItHasMetAll(t *testing.T) {
+	m := exposedFounder(storage.Origin{}, 2)
+	m.Woken(m.Effects().WakeMs)
+	m.Met(6000, hello(2, "b"))
+	fx := m.Effects()
+	if fx.Save != nil || fx.WakeMs != founderListenMs {
+		t.Fatalf("after the meeting: %+v", fx)
+	}
+	m.Met(7000, hello(2, "b"))
+	m.Woken(6000 + fx.WakeMs)
+	if m.Effects().Save == nil {
+		t.Errorf("a further handshake delays the cluster: %s", m.Obstacle())
+	}
+}
+
 func TestCallersNeverDelayARestore(t *testing.T) {
 	if exposedFounder(oldData, 1).Effects().Save == nil {
 		t.Error("a restored node listens for callers")
@@ -123,7 +139,8 @@ func TestCallersVerdictChoosesTheAdvice(t *testing.T) {
 		advice  string
 	}{{4, tooFew, "member replace"}, {5, tooFew, "recover"}, {4, enough, "member replace"}} {
 		m.Refused(step.by, step.verdict)
-		if log := m.Effects().Log; len(log) != 1 || !strings.Contains(log[0].Text, step.advice) {
+		if log := m.Effects().Log; len(log) != 1 || !strings.Contains(log[0].Text, step.advice) ||
+			!strings.Contains(log[0].Text, `node 4 at "told:d" and node 5`) {
 			t.Errorf("step %d logs %v", i, log)
 		}
 		m.Refused(step.by, step.verdict)
@@ -138,7 +155,10 @@ func loneNode(origin storage.Origin) *Membership {
 	self := storage.PeerIdentity{Node: 1, Incarnation: who("a")}
 	id := storage.Identity{Node: 1, Incarnation: who("a"), Origin: origin}
 	id = id.Form([]storage.PeerIdentity{self})
-	m := start(id, Config{Hello: wire.Hello{Peer: "own"}, Hints: []string{"own", "listed"}})
+	m := start(id, Config{
+		Hello: wire.Hello{Peer: "own"}, Hints: []string{"listed", "own"},
+		Cluster: map[uint64]string{1: "listed", 2: "own"}, // the entry of its ID is not its own
+	})
 	m.AskListed(1000, members.ConfigurationOf(members.First(id)))
 	return m
 }
@@ -146,6 +166,10 @@ func loneNode(origin storage.Origin) *Membership {
 func TestListedAnswers(t *testing.T) {
 	quarantined := oldMember()
 	quarantined.Features = wire.FeatureRepair
+	older, sibling := oldMember(), oldMember()
+	older.Cluster = who("e")
+	sibling.Cluster = who("c")
+	sibling.Origin = oldData.Cluster
 	for name, c := range map[string]struct {
 		origin storage.Origin
 		answer wire.Hello
@@ -155,6 +179,8 @@ func TestListedAnswers(t *testing.T) {
 		"an empty node":                {storage.Origin{}, hello(2, "b"), true},
 		"a quarantined node":           {storage.Origin{}, quarantined, true},
 		"the old cluster of a restore": {oldData, oldMember(), true},
+		"the cluster before that one":  {oldData, older, true},
+		"another restore of the data":  {oldData, sibling, false},
 	} {
 		m := loneNode(c.origin)
 		m.Inquired("listed", c.answer)
@@ -167,12 +193,15 @@ func TestListedAnswers(t *testing.T) {
 
 func TestListedSilenceCountsLate(t *testing.T) {
 	m := loneNode(storage.Origin{})
-	wakeMs := m.Effects().WakeMs
+	fx := m.Effects()
+	if len(fx.Inquire) != 1 || fx.Inquire[0].Address != "listed" {
+		t.Fatalf("the node asks %v", fx.Inquire)
+	}
 	m.Inquired("listed", wire.Hello{})
 	if !m.IsAskingListed() || len(m.Effects().Inquire) != 1 {
 		t.Fatal("one failed inquiry counts as absence")
 	}
-	m.Woken(1000 + wakeMs)
+	m.Woken(1000 + fx.WakeMs)
 	if !m.IsAskingListed() {
 		t.Fatal("the node does not await its last inquiry")
 	}
@@ -189,6 +218,11 @@ func TestSuccessorCountsWhileItAnswers(t *testing.T) {
 	m.Missed(3, "a:3", recovered)
 	if successor() != "" {
 		t.Error("an unrelated cluster counts as a successor")
+	}
+	recovered.Origin = who("e") // it was recovered twice
+	m.Missed(3, "a:3", recovered)
+	if successor() != recovered.Cluster {
+		t.Error("the second recovery does not count as a successor")
 	}
 	recovered.Origin = m.Identity().Cluster
 	m.Missed(3, "a:3", recovered)
