@@ -16,7 +16,8 @@ func (v *View) addOtherClusterWarning(s *api.Status) {
 		s.Warn(warning.OldClusterRunning, fmt.Sprintf("the restored or recovered cluster %s runs beside "+
 			"this one, and the two do not share writes. Leave the nodes of that cluster as they are. If it "+
 			"has replaced this cluster, export any writes that only this one has, then stop this "+
-			"cluster's nodes, and keep their directories", v.Successor))
+			"cluster's nodes, and keep their directories. Otherwise move the member whose address it "+
+			"has taken", v.Successor))
 	case v.CalledBy != "" && v.Lineage != 0:
 		s.Warn(warning.CalledByOtherCluster, fmt.Sprintf("this cluster was restored or recovered, but "+
 			"members of cluster %s still run, and keep calling this node. With a majority they accept "+

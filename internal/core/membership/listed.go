@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/health"
 	"github.com/drystone-store/drystone/internal/core/members"
+	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
@@ -40,7 +41,8 @@ func (m *Membership) AskListed(now uint64, latest *members.Configuration) {
 		slices.Concat(m.config.Hints, m.config.Join))))
 	addresses = slices.DeleteFunc(addresses, func(a string) bool { return a == m.config.Hello.Peer })
 	hasJoined := m.identity.Admitted > 0 // its log may not list any other member yet
-	if hasJoined || slices.ContainsFunc(latest.Roster, isOther) || len(addresses) == 0 {
+	listsOthers := len(m.config.Hints) > 1 || len(m.config.Join) > 0
+	if hasJoined || slices.ContainsFunc(latest.Roster, isOther) || !listsOthers {
 		return
 	}
 	if m.config.AddressSource != AddressStated { // another node may listen there
@@ -77,12 +79,14 @@ func (m *Membership) onListedAnswered(address string, answer wire.Hello) {
 // servesOtherData reports whether a hello at a lone node comes from a process that may serve
 // clients too. That includes a copy of this node's directory, which has the same cluster ID.
 //
-// No old member may stop a restore, and an origin names only the last of the old clusters. So a
-// restored node counts only another restore of the same cluster, or a restore of its own.
+// No old member may stop a restore, but an origin names only the last of the old clusters. So a
+// restored node also ignores an unrelated node that is connected to peers, which its routes show.
 func (m *Membership) servesOtherData(h wire.Hello) bool {
 	id := &m.identity
 	isQuarantined := h.Features&wire.FeatureRepair != 0
-	mayBeOldMember := !id.Origin.IsZero() && h.Origin != id.Origin.Cluster && h.Origin != id.Cluster
+	isUnrelated := h.Origin != id.Origin.Cluster && h.Origin != id.Cluster
+	mayBeOldMember := !id.Origin.IsZero() &&
+		(h.Cluster == id.Origin.Cluster || isUnrelated && search.HasRoutes(h.Routes))
 	return h.Cluster != "" && !isQuarantined && !mayBeOldMember && !m.isOwnHello(h)
 }
 

@@ -156,7 +156,7 @@ func loneNode(origin storage.Origin) *Membership {
 	id := storage.Identity{Node: 1, Incarnation: who("a"), Origin: origin}
 	id = id.Form([]storage.PeerIdentity{self})
 	m := start(id, Config{
-		Hello: wire.Hello{Peer: "own"}, Hints: []string{"listed", "own"},
+		Hello: wire.Hello{Peer: "own", Knows: 15}, Hints: []string{"listed", "own"},
 		Cluster: map[uint64]string{1: "listed", 2: "own"}, // the entry of its ID is not its own
 	})
 	m.AskListed(1000, members.ConfigurationOf(members.First(id)))
@@ -168,6 +168,10 @@ func TestListedAnswers(t *testing.T) {
 	quarantined.Features = wire.FeatureRepair
 	older, sibling := oldMember(), oldMember()
 	older.Cluster = who("e")
+	lone := older
+	lone.Routes = loneNode(storage.Origin{}).Routes()
+	older.Routes = `{"5":"e:1"}`
+	sibling.Routes = older.Routes
 	sibling.Cluster = who("c")
 	sibling.Origin = oldData.Cluster
 	for name, c := range map[string]struct {
@@ -180,6 +184,7 @@ func TestListedAnswers(t *testing.T) {
 		"a quarantined node":           {storage.Origin{}, quarantined, true},
 		"the old cluster of a restore": {oldData, oldMember(), true},
 		"the cluster before that one":  {oldData, older, true},
+		"a lone node beside a restore": {oldData, lone, false},
 		"another restore of the data":  {oldData, sibling, false},
 	} {
 		m := loneNode(c.origin)
@@ -188,6 +193,16 @@ func TestListedAnswers(t *testing.T) {
 		if m.IsAskingListed() || m.LockedOut() == c.serves || isMarked == c.serves {
 			t.Errorf("%s: the obstacle is %q, and the hello %+v", name, m.Obstacle(), m.Hello())
 		}
+	}
+}
+
+// Behind NAT, a node may not reach itself at its own entry.
+func TestListedOnlyEntryIsNotAsked(t *testing.T) {
+	id := loneNode(storage.Origin{}).Identity()
+	m := start(id, Config{Hello: wire.Hello{Peer: "private"}, Hints: []string{"public"}})
+	m.AskListed(0, members.ConfigurationOf(members.First(id)))
+	if m.IsAskingListed() {
+		t.Error("the node waits for itself")
 	}
 }
 

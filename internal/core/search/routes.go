@@ -26,6 +26,9 @@ func (s *Search) EncodeRoutes(f Facts) string {
 	return string(encoded)
 }
 
+// HasRoutes reports whether a result of EncodeRoutes lists any peer.
+func HasRoutes(encoded string) bool { return len(encoded) > len("{}") }
+
 // takeRoutes stores the addresses at which a peer reaches the members that this node cannot reach.
 // It does not try them until the next dial to such a member has failed, because an address may be a
 // tunnel that is meant only for the reporting peer.
