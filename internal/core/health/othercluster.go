@@ -7,9 +7,10 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// addOtherClusterWarning warns if another cluster runs at a member's address, or takes this node for
-// one of its members. Both clusters may accept writes. No advice gives up a restored or recovered
-// cluster, which its operator has chosen, and which may have the only copy of its later writes.
+// addOtherClusterWarning warns if another cluster runs at a member's address, or takes this node
+// for one of its members. Both clusters may accept writes. No advice gives up a restored or
+// recovered cluster, which its operator has chosen, and which may have the only copy of its later
+// writes.
 func (v *View) addOtherClusterWarning(s *api.Status) {
 	switch {
 	case v.Successor != "":

@@ -100,14 +100,14 @@ func (m *Membership) endListening(now uint64) {
 }
 
 // awaitsCallers reports whether this node has met all founders, and delays their cluster because it
-// is listening for callers. A cluster that another founder has already formed is not delayed.
+// is listening for callers. Once another founder has formed a cluster, formCluster alone decides.
 func (m *Membership) awaitsCallers() bool {
 	isStoringCluster := m.saving != nil && m.saving.Cluster != ""
 	if !m.callers.isListening || m.bootstrap == nil || !m.bootstrap.Complete() || isStoringCluster {
 		return false
 	}
 	id, _ := m.founderIdentity()
-	hasFormed := func(c *contact) bool { return c.hello.Cluster == id.Cluster }
+	hasFormed := func(c *contact) bool { return c.hello.Cluster != "" }
 	return id.Origin.IsZero() && m.callers.cluster != id.Cluster && m.findContact(hasFormed) == nil
 }
 

@@ -70,8 +70,8 @@ func (file *invalidTokens) isEditOf(inForce Tokens) bool {
 }
 
 // remaining returns the tokens that the file has not revoked, out of those in force and those of
-// the last valid file. A token whose own line is invalid keeps its grant. A valid line can restrict or
-// rename a grant, but the file adds no token and does not widen a grant.
+// the last valid file. A token whose own line is invalid keeps its grant. A valid line can restrict
+// or rename a grant, but the file adds no token and does not widen a grant.
 func (file *invalidTokens) remaining(inForce, lastValid Tokens) Tokens {
 	known := maps.Clone(lastValid)
 	maps.Copy(known, inForce)

@@ -68,9 +68,9 @@ func withoutRequires(contentType string) string {
 	return contentType
 }
 
-// reportBareRequest sets the response header Drystone-Bare-Request if the request lacks both headers
-// that can have the list. Our clients send both when they request the status. They then send no
-// writes, because their proxy would remove the list too.
+// reportBareRequest sets the response header Drystone-Bare-Request if the request lacks both
+// headers that can have the list. Our clients send both when they request the status. They then
+// send no writes, because their proxy would remove the list too.
 func (x *Exchange) reportBareRequest() {
 	if x.r.Header["Content-Type"] == nil && x.r.Header["Drystone-Requires"] == nil {
 		x.w.Header()["Drystone-Bare-Request"] = headerTrue

@@ -114,7 +114,9 @@ func TestWhoMayNotJoin(t *testing.T) {
 	stranger := other.Node(1)
 	stranger.Kill()
 	stranger.Start("--join", "--cluster", fmt.Sprintf("1=%s,2=%s", stranger.Peer, c.Node(2).Peer))
-	stranger.WaitReady()
+	stranger.WaitStatus("to be quarantined", func(s api.Status) bool {
+		return s.Health == api.HealthQuarantined && strings.Contains(s.Reason, "a separate cluster")
+	})
 	if log := c.Node(2).Log() + stranger.Log(); strings.Contains(log, "joined the cluster") {
 		t.Error("a member of another cluster was let in")
 	}
