@@ -8,11 +8,15 @@ import (
 	"github.com/drystone-store/drystone"
 )
 
+// state has a Map, whose code uses reflection and must not make the linker keep all methods.
+type state struct{ Sums drystone.Map[string, int] }
+
 func main() {
-	app := drystone.New[int]("counter")
-	drystone.Write(app, "add", func(sum *int, _ *drystone.Context, n int) (int, error) {
-		*sum += n
-		return *sum, nil
+	app := drystone.New[state]("counter")
+	drystone.Write(app, "add", func(s *state, _ *drystone.Context, n int) (int, error) {
+		sum, _ := s.Sums.Get("all")
+		s.Sums.Set("all", sum+n)
+		return sum + n, nil
 	})
 	node, err := app.Start(drystone.Options{})
 	fmt.Println(app, node, err, node.WriteMetrics(os.Stdout))
