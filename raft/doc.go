@@ -49,6 +49,9 @@
 //		h.serve(rd.Reads) // each once its index is applied
 //	}
 //
+// Persisted, Applied and Shipped are inputs too, so drain Ready again after each of them. They can
+// commit entries or release messages and further entries, which otherwise wait for the next input.
+//
 // A message that claims something durable (a vote, a candidacy, an acknowledgement, a term) is part
 // of the Append that makes it durable, so the host cannot send it too early. A leader sends entries
 // while its own disk still writes them. Its write counts when it is done, and the disks of others
@@ -77,7 +80,9 @@
 //  1. Start the first nodes of a cluster with the same Restored.Snapshot.Members, and nothing else
 //     in Restored. This first configuration is in no log entry, so pass it unchanged at each start
 //     until a snapshot replaces it. Nodes with different lists can elect two leaders. The IDs in
-//     the list must be distinct, and not zero.
+//     the list must be distinct, and not zero. Make founding an explicit step of the operator, and
+//     never infer it from an empty disk: a first start looks like a wiped disk, whose node must not
+//     return (duty 3).
 //  2. Start a node that joins with an empty Restored, and add it with Reconfigure on the leader. It
 //     gets the members from the leader, and restarts from what it has stored since. If it started
 //     with the new list of members, it could win an election before the cluster has added it.
@@ -99,10 +104,13 @@
 //  8. Write an Append only if its Seq is not 0. An empty Append would erase the term and the vote,
 //     and the node could vote twice in one term.
 //  9. Write each Append atomically, and in the order of Seq. A part of one can leave entries
-//     without their term, or a commit index that covers entries which were to be replaced.
+//     without their term, or a commit index that covers entries which were to be replaced. At a
+//     start, the host may drop a torn last write as a whole, because it was never acknowledged
+//     (duty 11). Damage to a write that was durable is a loss (duty 4).
 //  10. Delete the entries that an Append replaces: the whole log if it has a Snapshot, and all from
 //     Entries[0].Index on. Otherwise they return at the next start, behind entries of another
-//     history.
+//     history. Append.KeepLog makes no exception, because Ready never sets it. It lets a host tell
+//     its own storage to keep the entries after a snapshot, in an Append that the host builds.
 //  11. Send Append.After and call Persisted only once the Append is durable (fsync). Both count
 //     towards a majority. If a write fails, stop the node.
 //
@@ -119,9 +127,10 @@
 //  15. Drop an InstallSnapshot instead of passing it to Step, if its index is above Status.Commit
 //     and its snapshot is not complete and durable on this node's disk. The node would acknowledge
 //     a state that it does not have. The leader sends the snapshot again.
-//  16. Keep each snapshot until a restart would use a newer one, and no restore waits for it. This
-//     includes a received one, which an Append that is not yet written may name. Before New, the
-//     host may delete all but the snapshot in Restored.
+//  16. While the node runs, delete a snapshot only if it is older than the snapshot that a restart
+//     would use (duty 6), and the state machine does not still have to restore it. So keep a newer
+//     snapshot that the node has received, because a later Append may name it. Before New, the host
+//     may delete every snapshot except Restored.Snapshot.
 //
 // The state machine and its clients:
 //
@@ -130,7 +139,10 @@
 //  18. Call Applied after each restore and for all entries, of any kind. Ready.Apply pauses while
 //     MaxApplyBytes are outstanding.
 //  19. Report a command as successful only when Ready.Apply has returned an entry with its index
-//     and term (see Propose). Until then, another leader can replace it.
+//     and term (see Propose). Until then, another leader can replace it. A received snapshot can
+//     skip that index, and the host then never learns whether the command was committed. Report its
+//     outcome as unknown. A retry may apply it twice, so retries need deduplication: give each
+//     command an ID, and keep the applied IDs and their results in the state and its snapshots.
 //  20. Serve a linearizable read only after its ReadGrant, and once ReadGrant.Index is applied. A
 //     leader may have been deposed, and its state machine may lag.
 //  21. Give each Read of a node a new ID, also after a restart. Otherwise a late reply to an old

@@ -62,7 +62,7 @@ var omissions = []struct {
 	{saveBeforeCompact, "before you call Compact", 0, "has a gap"},
 	{reportShipped, "with Shipped", 26, "no progress"},
 	{dropInstallWithoutFile, "Drop an InstallSnapshot", 4, "not on its disk"},
-	{keepNeededSnapshots, "Keep each snapshot", 4, "not on its disk"},
+	{keepNeededSnapshots, "delete a snapshot only if", 4, "not on its disk"},
 	{restoreInOrder, "in one queue", 2, "a wrong state"},
 	{reportApplied, "Call Applied", 0, "no progress"},
 	{answerByIndexAndTerm, "its index and term", 2, "is not in the log"},

@@ -18,7 +18,7 @@ type Append struct {
 	Seq      uint64        // 1 for the first; 0 means there is nothing to write
 	Hard     HardState     // term and vote, always current, in the same record
 	Snapshot *SnapshotMeta // if not nil, delete the log, which now starts at this received snapshot
-	KeepLog  bool          // with Snapshot: the log after it is kept; this package never asks for it
+	KeepLog  bool          // always false in a Ready, so a host can ignore it: see duty 10
 	Entries  []Entry       // truncate the log from Entries[0].Index on, then append these
 	Commit   Index         // the current commitIndex, as a hint for a restart: DIFFERS(12)
 	After    []Message     // to be sent once the Append is durable: votes, acknowledgements …
