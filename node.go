@@ -51,8 +51,8 @@ const closeTimeout = 10 * time.Second
 // wait for a leader. It returns an error if the options are invalid, or if the node cannot listen
 // or cannot open its data.
 //
-// Start reads no command line, handles no signals and uses no global state, so one process can run
-// several nodes. Call [Node.Close] to stop the node.
+// Start reads no command line, handles no signals and changes no global state, so one process can
+// run several nodes. Call [Node.Close] to stop the node.
 func (a *App[S]) Start(o Options) (*Node, error) {
 	app := application.Of(a)
 	instance := app.NewInstance()
@@ -184,9 +184,10 @@ func start(
 	name string, o *Options, newMachine func() statemachine.Machine, app gateway.Application,
 	adjust ...func(*server.Config),
 ) (*Node, error) {
-	if o.Log != nil {
-		o.Log = slog.New(loghandler.NonBlocking(o.Log.Handler()))
+	if o.Log == nil {
+		o.Log = slog.New(loghandler.MinLevel(slog.Default().Handler(), slog.LevelWarn))
 	}
+	o.Log = slog.New(loghandler.NonBlocking(o.Log.Handler()))
 	plan, err := o.plan(name, app)
 	if err != nil {
 		o.closeListener()

@@ -1,7 +1,6 @@
 package drystone
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -93,8 +92,9 @@ type Options struct {
 	// path. The default is the address in the HTTP field.
 	URL string
 
-	// Log receives the node's log messages. If it is nil, nothing is logged. If its handler blocks
-	// for a second, the node goes on, and queues up to 1,024 messages for it.
+	// Log receives the node's log messages. If it is nil, warnings and errors go to the logger that
+	// [slog.Default] returns when the node starts; for silence, use [slog.DiscardHandler]. If the
+	// handler blocks for a second, the node goes on, and queues up to 1,024 messages for it.
 	Log *slog.Logger
 
 	// Flags holds any other flags of the serve command, written as on the command line, such as
@@ -127,7 +127,7 @@ func (o *Options) plan(name string, app gateway.Application) (*nodeconfig.Plan, 
 		return nil, withAdvice(err)
 	}
 	c := &plan.Config.Node
-	c.Logger = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	c.Logger = o.Log
 	for _, warning := range plan.Warnings {
 		c.Logger.Warn(warning)
 	}

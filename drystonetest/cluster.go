@@ -1,6 +1,7 @@
 package drystonetest
 
 import (
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -39,6 +40,7 @@ func Start[S any](t testing.TB, app *drystone.App[S], flags ...string) Cluster {
 	}
 	for i := range nodes {
 		o := drystone.Options{ID: uint64(i + 1), Dir: t.TempDir(), Cluster: addresses, Flags: flags}
+		o.Log = slog.New(slog.DiscardHandler)
 		var start func() (*drystone.Node, error)
 		start = func() (*drystone.Node, error) {
 			n, err := app.Start(o)

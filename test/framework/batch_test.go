@@ -284,8 +284,9 @@ func TestBatchSurvivesKill(t *testing.T) {
 		t.Run(fmt.Sprint(commitEvery), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			out, _ := exec.CommandContext(t.Context(), "killed-in-batch", dir,
-				fmt.Sprint(commitEvery)).CombinedOutput()
+			c := exec.CommandContext(t.Context(), "killed-in-batch", dir, fmt.Sprint(commitEvery))
+			c.Stderr = t.Output() // the node logs its warnings there
+			out, _ := c.Output()
 			if string(out) != "killing" {
 				t.Fatalf("the program has printed %s", out)
 			}

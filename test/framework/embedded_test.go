@@ -197,7 +197,8 @@ func TestHeapOfSurroundingProgramOnlyWarns(t *testing.T) {
 	t.Parallel()
 	c := exec.CommandContext(within(t, time.Minute), "fills-heap", t.TempDir())
 	c.Env = append(os.Environ(), "GOMEMLIMIT=128MiB")
-	if out, err := c.CombinedOutput(); string(out) != "ok\nmemory_full\n" {
+	c.Stderr = t.Output() // the node logs its warnings there
+	if out, err := c.Output(); string(out) != "ok\nmemory_full\n" {
 		t.Errorf("the program has printed %q: %v", out, err)
 	}
 }
