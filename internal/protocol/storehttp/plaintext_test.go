@@ -6,79 +6,33 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
+	"github.com/drystone-store/drystone/internal/testkit/plaintext"
 )
 
 // The plain-text routes, request by request.
 func TestPlainTextRoutes(t *testing.T) {
 	f := apitest.Start(t)
-	const (
-		badPush  = "bad_request: the body must be a stack name, a comma and a value, such as 1,10\n"
-		noName   = "empty_body: the body must be the name of a stack, such as 1\n"
-		twoLines = "bad_request: the body must be one line, but has several\n"
-		tooLong  = "bad_name: The name has 513 bytes; the maximum is 512.\n"
-	)
-	steps := []struct {
-		call, body string
-		status     int
-		reply      string
-	}{
-		{"/sId", "1", 404, "no_such_stack: There is no stack \"1\".\n"},
-		{"/sPush", "1,10", 404, "no_such_stack: There is no stack \"1\".\n"},
-		{"/sPop", "1", 404, "no_such_stack: There is no stack \"1\".\n"},
-		{"/sTop", "1", 404, "no_such_stack: There is no stack \"1\".\n"},
-		{"/sSize", "1", 404, "no_such_stack: There is no stack \"1\".\n"},
-		{"/sCreate", "1", 200, "1\n"},
-		{"/sId", "1", 200, "1\n"},
-		{"/sSize", "1", 200, "0\n"},
-		{"/sTop", "1", 204, ""},
-		{"/sPop", "1", 204, ""},
-		{"/sPush", "1,10", 200, "1\n"},
-		{"/sPush", "1,20,30", 200, "2\n"},
-		{"/sCreate", "1", 200, "1\n"}, // it erases nothing
-		{"/sSize", "1", 200, "2\n"},
-		{"/sTop", "1", 200, "20,30\n"},
-		{"/sPop", "1", 200, "20,30\n"},
-		{"/sPop", "1\n", 200, "10\n"},
-		{"/sPop", "1", 204, ""},
-		{"/sPush", "1,40\r\n", 200, "1\n"},
-		{"/sTop", "1\r\n", 200, "40\n"},
-		{"/sPush", "1", 400, badPush},
-		{"/sPush", "1,", 400, badPush},
-		{"/sPush", ",10", 400, badPush},
-		{"/sPush", "", 400, badPush},
-		{"/sPush", "\n", 400, badPush},
-		{"/sCreate", "", 400, noName},
-		{"/sId", "", 400, noName},
-		{"/sPop", "\n", 400, noName},
-		{"/sPop", "1\n\n", 400, twoLines},
-		{"/sPush", "1,50\n1,60\n", 400, twoLines},
-		{"/sTop", "", 400, noName},
-		{"/sSize", "", 400, noName},
-		{"/sCreate", "\xff", 200, "\xff\n"},
-		{"/sPush", "\xff,1", 200, "1\n"},
-		{"/sCreate", strings.Repeat("x", 513), 400, tooLong},
-		{"/sSize", "1", 200, "1\n"},
-	}
-	for _, s := range steps {
-		a := f.Curl(s.call, s.body)
-		if a.Status != s.status || a.Body != s.reply {
-			t.Errorf("%s %q: got %d %q, want %d %q", s.call, s.body, a.Status, a.Body, s.status, s.reply)
+	for _, s := range plaintext.Steps {
+		a := f.Curl(s.Route, s.Body)
+		if a.Status != s.Status || a.Body != s.Reply {
+			t.Errorf("%s %q: got %d %q, want %d %q", s.Route, s.Body, a.Status, a.Body, s.Status,
+				s.Reply)
 		}
 		h := a.Header
 		if h.Get("Deprecation") != "@1793491200" || !strings.HasPrefix(h.Get("Link"), "</v1/stacks") ||
 			!strings.HasSuffix(h.Get("Link"), `>; rel="successor-version"`) {
-			t.Errorf("%s %q: headers %v", s.call, s.body, h)
+			t.Errorf("%s %q: headers %v", s.Route, s.Body, h)
 		}
 		switch {
 		case a.Status == 204:
 			if h.Get("Drystone-Empty") != "true" {
-				t.Errorf("%s: headers %v", s.call, h)
+				t.Errorf("%s: headers %v", s.Route, h)
 			}
 		case h.Get("Content-Type") != "text/plain; charset=utf-8":
-			t.Errorf("%s: typed %q", s.call, h.Get("Content-Type"))
+			t.Errorf("%s: typed %q", s.Route, h.Get("Content-Type"))
 		}
 		if strings.Count(a.Body, "\n") > 1 {
-			t.Errorf("%s: more than a line: %q", s.call, a.Body)
+			t.Errorf("%s: more than a line: %q", s.Route, a.Body)
 		}
 	}
 	for name, path := range map[string]string{"1": "1", "a/b": "a%2Fb"} {
