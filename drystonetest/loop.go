@@ -41,12 +41,6 @@ import (
 // test without a list of packages, or with -v: otherwise it hides all output of a package that
 // passes.
 //
-// After OpenDiskLog, CheckLoop also lets the reader of a Restore fail halfway, and restarts that
-// copy. It warns if the program has kept a position with a part of the state. This check never
-// fails the test, even if the loop calls t.Fatal or os.Exit, because it has a process of its own:
-// the test binary starts again, and runs this test up to the call of CheckLoop. A package with a
-// TestMain does not get this check, because a second run of it could disturb the first.
-//
 // CheckLoop finds only the bugs that the commands expose. Give it each kind of command, with
 // several keys and with deletions. If the replies do not show the whole state, call
 // [Copy.CompareState]. All copies share one process, so CheckLoop does not notice a reply that

@@ -1,10 +1,8 @@
 package drystonetest_test
 
 import (
-	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,29 +25,5 @@ func TestCheckLoopWarnsWithoutVerbose(t *testing.T) {
 		if err != nil || strings.Count(string(out), want) != 1 {
 			t.Errorf("the test ends with %v, and must print %q once:\n%s", err, want, out)
 		}
-	}
-}
-
-// This package has a TestMain, which a child process of CheckLoop would run a second time.
-func TestCheckLoopRepeatsNoTestMain(t *testing.T) {
-	if os.Getenv("DISK_LOOP") != "" {
-		drystonetest.CheckLoop(t, func(c *drystonetest.Copy) {
-			file := filepath.Join(c.Dir, "position")
-			position, _ := os.ReadFile(file)
-			for e := range c.OpenDiskLog(position).Committed() {
-				if e.Freeze != nil {
-					e.Freeze(func(io.Writer) error { return nil })
-				} else if err := os.WriteFile(file, e.Position(), 0o600); err != nil {
-					e.Fail(err)
-				}
-			}
-		}, "x")
-		return
-	}
-	again := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
-	again.Env = append(os.Environ(), "DISK_LOOP=1")
-	out, err := again.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "would repeat your TestMain") {
-		t.Errorf("the test ends with %v, and must name the check that it leaves out:\n%s", err, out)
 	}
 }

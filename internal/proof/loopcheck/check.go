@@ -53,11 +53,6 @@ func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []Not
 	c := &checker{
 		t: t, program: program, log: slices.Concat(commands, commands), snapshots: map[int]snapshot{},
 	}
-	call := countCall(t)
-	if ownOrder != nil {
-		c.runAsChild(call)
-		return nil, nil
-	}
 	c.dir = tempDir(t)
 	for _, check := range []func() error{
 		c.recordReference, c.checkClocks, c.checkSnapshots, c.checkLateViews, c.checkOldData,
@@ -66,9 +61,6 @@ func Check(t *testing.T, program func(*Process), commands [][]byte) (notes []Not
 		if err := check(); err != nil {
 			return c.notes, err
 		}
-	}
-	if c.onDisk {
-		c.checkInChild(call)
 	}
 	return c.notes, nil
 }

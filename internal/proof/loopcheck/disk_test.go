@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -121,4 +122,24 @@ func TestNoteOfLargeFiles(t *testing.T) {
 		must(os.Truncate(sparse, maxImageBytes+1))
 		onDisk{}.run(p)
 	}, "cannot copy its files")
+}
+
+// A second run of the test, as in a child process, would reset the fixtures of the first.
+func TestCheckRunsItsTestOnce(t *testing.T) {
+	slow.Long(t)
+	const variable = "LOOPCHECK_FIXTURE"
+	if fixture := os.Getenv(variable); fixture != "" {
+		runs, _ := os.ReadFile(fixture)
+		must(os.WriteFile(fixture, append(runs, "run "...), 0o600))
+		_, err := Check(t, onDisk{}.run, commands[:1])
+		must(err)
+		return
+	}
+	fixture := filepath.Join(t.TempDir(), "runs")
+	test := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^"+t.Name()+"$")
+	test.Env = append(os.Environ(), variable+"="+fixture)
+	out, err := test.CombinedOutput()
+	if runs, _ := os.ReadFile(fixture); err != nil || string(runs) != "run " {
+		t.Errorf("the test ends with %v, and its fixture has %q:\n%s", err, runs, out)
+	}
 }

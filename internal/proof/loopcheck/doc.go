@@ -20,6 +20,5 @@
 //
 // Replicas run one after another. The program has a goroutine of its own, and each step of a
 // replica has another, so that the test's goroutine can give up on a loop that hangs. Only replicas
-// that need another clock run in a synctest bubble; see clock.go. The replica whose Restore
-// fails runs in a child process; see isolation.go.
+// that need another clock run in a synctest bubble; see clock.go.
 package loopcheck
