@@ -70,6 +70,37 @@ func TestRestoreFailsAtAReadError(t *testing.T) {
 	}
 }
 
+func TestRestoreKeepsDataWithoutPosition(t *testing.T) {
+	for _, bucket := range [][]byte{values, []byte("accounts")} {
+		s := openStore(filepath.Join(t.TempDir(), "values.db"))
+		must(s.db.Update(func(tx *bolt.Tx) error {
+			b, err := tx.CreateBucketIfNotExists(bucket)
+			must(err)
+			return b.Put([]byte("a"), []byte("1"))
+		}))
+		err := s.restore(strings.NewReader(""), []byte("new"))
+		if err == nil || !strings.Contains(err.Error(), "no position") {
+			t.Fatalf("with data in %s, restore returns %v", bucket, err)
+		}
+		if value := s.read(bucket, []byte("a")); string(value) != "1" || s.position() != nil {
+			t.Errorf("%s has the value %q, and the position is %q", bucket, value, s.position())
+		}
+		must(s.db.Close())
+	}
+}
+
+func TestInterruptedFirstRestoreIsRepeated(t *testing.T) {
+	s := openStore(filepath.Join(t.TempDir(), "values.db"))
+	defer func() { must(s.db.Close()) }()
+	if s.restore(iotest.ErrReader(io.ErrUnexpectedEOF), []byte("new")) == nil {
+		t.Fatal("restore ignores a read error")
+	}
+	must(os.WriteFile(s.path+".new", []byte("left by a crash"), 0o600))
+	if err := s.restore(strings.NewReader(""), []byte("new")); err != nil {
+		t.Errorf("the second restore returns %v", err)
+	}
+}
+
 func TestGuideShowsThisLoop(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/guides/service-disk.md")
 	must(err)

@@ -106,6 +106,33 @@ func TestRestoreFailsAtAReadError(t *testing.T) {
 	}
 }
 
+func TestRestoreKeepsDataWithoutPosition(t *testing.T) {
+	for table, fill := range map[string]string{
+		"visits":   `INSERT INTO visits VALUES ('home', 1)`,
+		"accounts": `CREATE TABLE accounts AS SELECT 'ann' AS name`,
+	} {
+		s := newStore(t)
+		_, err := s.db.Exec(fill)
+		must(err)
+		err = s.restore(strings.NewReader(""), []byte("new"))
+		if err == nil || !strings.Contains(err.Error(), "no position") {
+			t.Errorf("with a row in %s, restore returns %v", table, err)
+		}
+		s.expectRow(t, `SELECT count(*) FROM `+table, "1")
+	}
+}
+
+func TestInterruptedFirstRestoreIsRepeated(t *testing.T) {
+	from, to := newStore(t), newStore(t)
+	from.commit("home")
+	cut := io.MultiReader(from.snapshot(), iotest.ErrReader(io.ErrUnexpectedEOF))
+	if to.restore(cut, []byte("new")) == nil {
+		t.Fatal("restore ignores a read error")
+	}
+	must(to.restore(from.snapshot(), []byte("new")))
+	to.expectRow(t, `SELECT page || ' ' || position FROM visits, meta`, "home new")
+}
+
 // run runs a cluster of one node for the duration of work.
 func run(dir string, work func(server)) {
 	s := start(drystone.Options{ID: 1}, dir)

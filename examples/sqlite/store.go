@@ -113,6 +113,9 @@ func (s *store) freeze(pass func(write func(io.Writer) error)) error {
 // database's. The snapshot of the empty state is an empty file, in which open creates the first
 // schema.
 func (s *store) restore(snapshot io.Reader, position []byte) error {
+	if err := s.checkReplaceable(); err != nil {
+		return err
+	}
 	staging := s.path + ".new"
 	// Start with an empty directory. A restore that crashed may have left a WAL, which SQLite would
 	// apply to the new file.
@@ -145,6 +148,24 @@ func (s *store) restore(snapshot io.Reader, position []byte) error {
 		s.db = db
 	}
 	return err
+}
+
+// checkReplaceable returns an error if the database has no position, but has rows or tables that
+// open did not create. Such data did not come from the log, so this may be its only copy. An
+// interrupted restore never leaves such a database, because the data and the position arrive in one
+// rename.
+func (s *store) checkReplaceable() error {
+	if s.position() != nil {
+		return nil
+	}
+	var hasData bool
+	err := s.read(&hasData, `SELECT EXISTS (SELECT 1 FROM visits)
+		OR EXISTS (SELECT 1 FROM sqlite_schema WHERE tbl_name NOT IN ('visits', 'meta'))`)
+	if err != nil || !hasData {
+		return err
+	}
+	return fmt.Errorf("%s has data but no position, so it was not replaced: move it away, or see "+
+		"docs/guides/service-disk.md#an-existing-database-as-the-first-state", s.path)
 }
 
 // writeFile stores a stream durably. It returns a read error, and never mistakes it for the end of
