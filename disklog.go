@@ -24,7 +24,9 @@ import (
 //
 // The position may be beyond the end of the node's log, for example after an older copy of
 // Options.Dir was put back. The node then stops at every start, before it takes part in the cluster
-// and before the loop gets an entry.
+// and before the loop gets an entry. It also stops if the position has another history: the log has
+// other commands than the program has applied, or Options.Dir is from before a restore, a recovery
+// or a replacement that the program's state has been through.
 //
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog copies position, and returns an error if it did not come from Entry.Position.

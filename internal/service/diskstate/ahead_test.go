@@ -2,6 +2,7 @@ package diskstate
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"testing"
@@ -16,13 +17,17 @@ import (
 func replayOf(snapshot, last uint64, err error) func(statemachine.Machine) error {
 	return func(m statemachine.Machine) error {
 		if snapshot > 0 {
-			head := bytes.NewReader(make([]byte, 8))
+			var results uint64
+			for length := range snapshot {
+				results = hashResult(results, []byte("x"), replyTo(make([]byte, length+1)))
+			}
+			head := bytes.NewReader(binary.LittleEndian.AppendUint64(nil, results))
 			if err := m.Traits().External.RestoreAt(snapshot, head, false); err != nil {
 				return err
 			}
 		}
 		for op := snapshot + 1; op <= last; op++ {
-			m.Apply(&statemachine.Context{Op: op}, nil)
+			m.Apply(&statemachine.Context{Op: op}, []byte("x"))
 		}
 		return err
 	}

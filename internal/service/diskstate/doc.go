@@ -25,13 +25,18 @@
 // node has lost its data, and needs a repair. Package host does not form a new cluster with such a
 // position, because the application's state may be the only copy.
 //
-// Two kinds of position look right, but must not be trusted:
+// Three kinds of position look right, but must not be trusted:
 //
 //   - A position beyond the end of the log, as after an older data directory was put back. The node
 //     would mistake new commands for a replay, or replace the state, which is the only copy of the
 //     commands that the log lacks. So each start first replays the log without the application
 //     (CheckLog), and stops if the position is beyond its end. The check writes nothing, and so has
 //     the same result at every start.
+//   - A position of another history, as after two copies of a directory have both taken commands,
+//     or after a directory from before a restore was put back. So a position names its history: the
+//     hash of its commands, and the directories that came before its owner. CheckLog stops the node
+//     if the log has other commands, or if the directory is one of those. It cannot compare a
+//     position that is older than the node's snapshot, which counts as too old.
 //   - The position of a Restore whose stream has failed. The loop may have mistaken that error for
 //     the end of the stream. So the node keeps that position in a file, the restore mark, until the
 //     loop has had the whole stream, and a start discards a position that equals the mark. Release
@@ -47,7 +52,14 @@
 //   - record: the op of a command, its distance from the op of the position before it (v), the
 //     reply (bytes).
 //   - position: u8 1, owner, the op of the last command or of the restored snapshot (v), the
-//     records that are not in the journal, checksum of all that (u32).
+//     records that are not in the journal, a record with the history, checksum of all that (u32).
+//     The last record has the op after the position's, and the history in place of a reply.
+//     Releases up to 0.14 write no history, and keep that record among the replies. That is
+//     harmless: they look up no reply beyond the position, and the record of a command with that op
+//     replaces it.
+//   - history: the hash of all results (u64); the last command's index (v), log time (v) and
+//     checksum (u32); the hash of the origin's cluster ID (u64) and its last index (v); the owner's
+//     node ID (v) and index of admission (v); the hash of each former owner (u64).
 //   - reference: the hash of all results (u64), the owner of the position, and the op that the
 //     position must have reached (v).
 //   - restore mark: a position.

@@ -227,7 +227,7 @@ func TestReplayWithoutReplyStopsTheNode(t *testing.T) {
 }
 
 func TestDamagedPositionIsRefused(t *testing.T) {
-	good := (&position{"cluster/one", 7, record{7, 5, []byte("ok")}.appendTo(nil)}).encode()
+	good := (&position{"cluster/one", 7, record{7, 5, []byte("ok")}.appendTo(nil), nil}).encode()
 	for i := range good {
 		flipped := bytes.Clone(good)
 		flipped[i] ^= 1
@@ -276,7 +276,7 @@ func TestCheckLogReplaysTheReplies(t *testing.T) {
 	apply(p.start(t, files.Dir(), "one"), 1, 30)
 	err := p.start(t, files.Dir(), "one").CheckLog("", func(m statemachine.Machine) error {
 		for op := 1; op <= 30; op++ {
-			reply := m.Apply(&statemachine.Context{Op: uint64(op)}, nil).Reply
+			reply := m.Apply(&statemachine.Context{Op: uint64(op)}, []byte("x")).Reply
 			if !bytes.Equal(reply, replyTo(p.committed[:op])) {
 				return fmt.Errorf("command %d has a wrong reply", op)
 			}

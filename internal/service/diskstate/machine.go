@@ -29,6 +29,9 @@ type Machine struct {
 	views     application.Views
 	mistake   application.Mistake
 
+	ancestry     ancestry // recorded in each new position
+	isSuperseded bool     // the stored position names the data directory as older than its owner
+
 	at       position // the application's latest position, which it may not have stored yet
 	marked   position // the stored position, if it was discarded because of the restore mark
 	given    bool     // the application has called Entry.Position for the current position
@@ -64,6 +67,9 @@ func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := m.loadAncestry(cluster); err != nil {
+		return err
+	}
 	if err := m.discardUnfinishedRestore(); err != nil {
 		return err
 	}
@@ -77,16 +83,22 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.
 	var reply []byte
 	if ctx.Op > m.at.op {
 		m.replayed = nil
-		reply = m.deliver(ctx, bytes.Clone(command))
+		reply = m.deliver(ctx, command)
+		m.results = m.at.history.results
 	} else if r, found := m.replayed[ctx.Op]; found {
 		reply = r.reply
+		m.results = hashResult(m.results, command, reply)
 	} else {
 		panic(errors.New("the position that the program has stored does not fit this node's log; " +
 			"move the program's files away, so that the node gets the state anew"))
 	}
 	m.applied = ctx.Op
-	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
 	return statemachine.Outcome{Reply: reply}
+}
+
+// hashResult adds a command and its reply to the running hash of all results.
+func hashResult(results uint64, command, reply []byte) uint64 {
+	return statemachine.HashBytes(statemachine.HashBytes(results, command), reply)
 }
 
 func (m *Machine) deliver(ctx *statemachine.Context, command []byte) []byte {
@@ -94,10 +106,13 @@ func (m *Machine) deliver(ctx *statemachine.Context, command []byte) []byte {
 		if m.at.op < ctx.Op {
 			m.at.replies = record{ctx.Op, m.at.op, reply}.appendTo(m.at.replies)
 			m.at.owner, m.at.op, m.given, m.unstored = m.owner, ctx.Op, false, true
+			m.at.history = &history{
+				hashResult(m.results, command, reply), identify(ctx, command), m.ancestry,
+			}
 		}
 	}
 	reply := m.loop.Deliver(application.LogTask{
-		Index: ctx.Index, Command: command,
+		Index: ctx.Index, Command: bytes.Clone(command),
 		Position: func(reply []byte) []byte { advance(reply); return m.position(nil) },
 	})
 	advance(reply)

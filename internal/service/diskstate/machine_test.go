@@ -227,7 +227,9 @@ func TestViewsAreReleased(t *testing.T) {
 }
 
 func FuzzPosition(f *testing.F) {
-	f.Add((&position{"cluster/one", 7, record{7, 5, []byte("ok")}.appendTo(nil)}).encode())
+	replies := record{7, 5, []byte("ok")}.appendTo(nil)
+	f.Add((&position{"cluster/one", 7, replies, nil}).encode())
+	f.Add((&position{"cluster/one", 7, replies, &history{results: 1}}).encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all := records{}
 		addFrames(all, b)

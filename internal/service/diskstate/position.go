@@ -17,11 +17,16 @@ type position struct {
 	owner   string // the cluster ID and the incarnation; "" if nothing was applied
 	op      uint64 // the op of the last command, or of the snapshot that was restored
 	replies []byte // the encoded records that are not in the journal
+
+	history *history // nil if release 0.14 or an earlier one has written the position
 }
 
 func (p *position) encode() []byte {
 	b := codec.AppendString([]byte{positionVersion}, p.owner)
 	b = append(binary.AppendUvarint(b, p.op), p.replies...)
+	if p.history != nil {
+		b = record{p.op + 1, p.op, p.history.encode()}.appendTo(b)
+	}
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -39,8 +44,25 @@ func decodePosition(b []byte) (p position, err error) {
 	}
 	d := codec.NewDecoder(b[1:end])
 	p.owner, p.op = d.String(), d.Uvarint()
-	p.replies = append(p.replies, d.Take(uint64(d.Len()))...)
-	return p, d.End()
+	replies, encodedHistory := cutHistory(d.Take(uint64(d.Len())), p.op)
+	p.replies = append(p.replies, replies...)
+	if len(encodedHistory) > 0 {
+		p.history, err = decodeHistory(encodedHistory)
+	}
+	return p, errors.Join(err, d.End())
+}
+
+// cutHistory splits the records of the position at op into the replies and the encoded history,
+// which is nil if the last record is a reply.
+func cutHistory(encoded []byte, op uint64) (replies, history []byte) {
+	for d := codec.NewDecoder(encoded); d.Len() > 0 && d.Err() == nil; {
+		start := len(encoded) - d.Len()
+		recordOp, distance, content := d.Uvarint(), d.Uvarint(), d.Bytes()
+		if d.Err() == nil && d.Len() == 0 && recordOp == op+1 && distance == 1 && len(content) > 0 {
+			return encoded[:start], content
+		}
+	}
+	return encoded, nil
 }
 
 // record is the reply to a command. previous is the op of the position before that command, so that

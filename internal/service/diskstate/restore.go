@@ -17,14 +17,14 @@ import (
 // replaceWith makes the loop replace the application's state with the snapshot that was taken at
 // op. It first writes the restore mark, a file that makes the next start discard the new position.
 // It removes the mark only if the stream has not failed and the loop has not ended.
-func (m *Machine) replaceWith(op uint64, from io.Reader) error {
-	restored := position{owner: m.owner, op: op}
+func (m *Machine) replaceWith(op, results uint64, from io.Reader) error {
+	restored := m.restoredPosition(op, results)
 	if err := m.saveRestoreMark(restored.encode()); err != nil {
 		return err
 	}
 	var rejected error
 	state := &checkedReader{from: from}
-	ended := m.loop.Run(func() { rejected = m.replace(op, state) })
+	ended := m.loop.Run(func() { rejected = m.replace(restored, state) })
 	err := errors.Join(state.err, ended)
 	if err == nil {
 		// Remove the mark even if the loop has left the stream unread. The node records that fault
@@ -37,15 +37,20 @@ func (m *Machine) replaceWith(op uint64, from io.Reader) error {
 	return err
 }
 
+// restoredPosition returns the position of a snapshot with the given op and hash of all results.
+func (m *Machine) restoredPosition(op, results uint64) position {
+	return position{owner: m.owner, op: op, history: &history{results: results, ancestry: m.ancestry}}
+}
+
 // replace empties the journal, delivers state to the loop as Entry.Restore, and checks that the
 // loop has restored it. It must be called within Run.
-func (m *Machine) replace(op uint64, state io.Reader) error {
+func (m *Machine) replace(restored position, state io.Reader) error {
 	m.views.Abandon()
 	m.endSegment()
 	if err := errors.Join(m.journal.removeUpTo(math.MaxUint64), m.journal.dir.Sync()); err != nil {
 		return err
 	}
-	m.at = position{owner: m.owner, op: op}
+	m.at = restored
 	m.marked = position{}
 	m.given = false
 	m.replayed = nil

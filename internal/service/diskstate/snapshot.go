@@ -82,7 +82,7 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 		}
 		op, err = m.checkReference(from)
 	} else if !m.includes(op) {
-		err = m.replaceWith(op, from)
+		err = m.replaceWith(op, binary.LittleEndian.Uint64(results[:]), from)
 	}
 	if err != nil {
 		return err
@@ -95,10 +95,8 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 // checkReference reads a reference, and returns its op. It fails if the application's state does
 // not include that op, or if replies after that op are missing.
 func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
-	reference, err := io.ReadAll(from)
-	d := codec.NewDecoder(reference)
-	owner, op := d.String(), d.Uvarint()
-	switch err = errors.Join(err, d.End()); {
+	owner, op, err := readReference(from)
+	switch {
 	case err != nil:
 		return 0, err
 	case m.resumes(owner, op), m.resumes(m.owner, op): // after a recovery, owner is not m.owner
@@ -117,6 +115,14 @@ func (m *Machine) checkReference(from io.Reader) (op uint64, err error) {
 		cause)
 }
 
+// readReference reads the part of a reference that follows the hash of all results.
+func readReference(from io.Reader) (owner string, op uint64, err error) {
+	reference, err := io.ReadAll(from)
+	d := codec.NewDecoder(reference)
+	owner, op = d.String(), d.Uvarint()
+	return owner, op, errors.Join(err, d.End())
+}
+
 // resumes reports whether the application's position has the given owner and is at op or later, and
 // the replies to all commands between op and that position are known.
 func (m *Machine) resumes(owner string, op uint64) bool {
@@ -128,7 +134,7 @@ func (m *Machine) resumes(owner string, op uint64) bool {
 // must be called within Run.
 func (m *Machine) begin() {
 	if !m.fits(0) {
-		if err := m.replace(0, strings.NewReader("")); err != nil {
+		if err := m.replace(m.restoredPosition(0, 0), strings.NewReader("")); err != nil {
 			panic(err)
 		}
 	}

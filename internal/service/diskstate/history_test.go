@@ -1,0 +1,118 @@
+package diskstate
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage/disk"
+)
+
+// applyLog applies each byte of log after the first skipped ones as a command. It leaves a gap
+// between two ops, as the node's own commands do.
+func applyLog(m statemachine.Machine, log string, skipped int) {
+	for i := skipped; i < len(log); i++ {
+		op := 2 * uint64(i+1)
+		m.Apply(&statemachine.Context{Index: op, Op: op}, []byte{log[i]})
+		m.Traits().External.Flush()
+	}
+}
+
+func TestCheckLogComparesHistories(t *testing.T) {
+	long := strings.Repeat("x", 30) // its replies move to the journal
+	for _, test := range []struct {
+		name, database, log string
+		snapshot            int // the number of commands in the log's snapshot
+		lacksJournal        bool
+		want                error
+	}{
+		{name: "same", database: "abc", log: "abc"},
+		{name: "longer log", database: "abc", log: "abcd", snapshot: 1},
+		{name: "same snapshot", database: "abc", log: "abcd", snapshot: 3},
+		{name: "later snapshot", database: "ab", log: "abcd", snapshot: 3},
+		{name: "same without replies", database: long + "a", log: long + "ab", lacksJournal: true},
+		{name: "other last command", database: "abc", log: "abX", want: ErrOtherHistory},
+		{name: "other first command", database: "abc", log: "Xbcd", want: ErrOtherHistory},
+		{name: "other snapshot", database: "abc", log: "Xbcd", snapshot: 1, want: ErrOtherHistory},
+		{name: "other snapshot at the position", database: "abc", log: "Xbcd", snapshot: 3,
+			want: ErrOtherHistory},
+		{name: "other without replies", database: long + "a", log: long + "Xb", lacksJournal: true,
+			want: ErrOtherHistory},
+	} {
+		source := (&program{}).start(t, disk.NewMem(1).Dir(), "one")
+		applyLog(source, test.log[:test.snapshot], 0)
+		reference := content(t, source.Reference())
+		replay := func(m statemachine.Machine) error {
+			op := 2*uint64(test.snapshot) + 1
+			if err := m.Traits().External.RestoreAt(op, bytes.NewReader(reference), true); err != nil {
+				return err
+			}
+			applyLog(m, test.log, test.snapshot)
+			return nil
+		}
+		if test.snapshot == 0 {
+			replay = func(m statemachine.Machine) error {
+				applyLog(m, test.log, 0)
+				return nil
+			}
+		}
+		p, dir := &program{}, disk.NewMem(1).Dir()
+		applyLog(p.start(t, dir, "one"), test.database, 0)
+		if test.lacksJournal {
+			dir = disk.NewMem(1).Dir()
+		}
+		for incarnation, recovered := range map[string]string{"one": "", "two": "cluster"} {
+			if err := p.start(t, dir, incarnation).CheckLog(recovered, replay); !errors.Is(err, test.want) {
+				t.Errorf("%s, in directory %s: %v, want %v", test.name, incarnation, err, test.want)
+			}
+		}
+	}
+}
+
+func TestCheckLogRefusesFormerOwners(t *testing.T) {
+	p := &program{}
+	const current = maxFormerOwners + 1
+	for owner := range current + 1 {
+		apply(p.start(t, disk.NewMem(1).Dir(), fmt.Sprint(owner)), 1, 1)
+	}
+	for owner := range current + 2 {
+		err := p.start(t, disk.NewMem(1).Dir(), fmt.Sprint(owner)).CheckLog("", func(
+			m statemachine.Machine,
+		) error {
+			m.Apply(&statemachine.Context{Op: 1}, []byte("x"))
+			return nil
+		})
+		if isFormer := owner > 0 && owner < current; errors.Is(err, ErrOtherHistory) != isFormer {
+			t.Errorf("directory %d of %d gets %v", owner, current, err)
+		}
+	}
+}
+
+// Release 0.14 keeps the history among the replies, and appends later replies to it.
+func TestHistoryIsHarmlessAsReply(t *testing.T) {
+	written := position{"cluster/one", 7, record{7, 5, []byte("a")}.appendTo(nil), &history{
+		1, commandID{2, 3, 4}, ancestry{5, 6, 7, 8, []uint64{9, 10}},
+	}}
+	if p, err := decodePosition(written.encode()); err != nil || !reflect.DeepEqual(p, written) {
+		t.Errorf("%+v is decoded as %+v: %v", written, p, err)
+	}
+	old := position{owner: written.owner, op: 7}
+	old.replies = record{8, 7, written.history.encode()}.appendTo(bytes.Clone(written.replies))
+	if !bytes.Equal(old.encode(), written.encode()) {
+		t.Fatal("the history is not encoded as a record")
+	}
+	for _, next := range []uint64{8, 9} {
+		later := position{owner: old.owner, op: next}
+		later.replies = record{next, 7, []byte("b")}.appendTo(bytes.Clone(old.replies))
+		p, err := decodePosition(later.encode())
+		all := records{}
+		all.add(p.replies)
+		if err != nil || p.history != nil || !all.cover(5, next) || string(all[next].reply) != "b" {
+			t.Errorf("after op %d, the position is %+v: %v", next, p, err)
+		}
+	}
+}
