@@ -10,7 +10,8 @@
 //
 //  1. The server checks the request, and proposes it as a command (write). It changes no stack.
 //  2. Raft forwards the command to the leader, which appends it to its log and sends it to the
-//     followers. The command is committed once a majority of the nodes has it on disk.
+//     followers. The command is committed once a majority of the nodes has it on disk. If the
+//     leader fails, Raft forwards the command to the next one, for up to 10 seconds.
 //  3. On every node, the apply channel delivers the committed commands in the order of the log,
 //     and one loop executes them (apply). All nodes therefore have the same stacks.
 //  4. On the node that got the request, the loop's result goes to the waiting handler, which sends
@@ -67,7 +68,7 @@ type server struct {
 }
 
 func newServer(raft *drystone.Log) *server {
-	// When the state has reached its quota, Raft accepts only the commands that shrink it.
+	// The state has a size limit. Once it is reached, Raft accepts only the commands that shrink it.
 	raft.Frees(func(command []byte) bool { return strings.HasPrefix(string(command), "/sPop ") })
 	return &server{raft: raft, stacks: map[string][]string{}}
 }
@@ -88,7 +89,8 @@ func (s *server) routes() http.Handler {
 //
 // A client that gets no reply cannot know whether its write was committed, so it retries with the
 // same Idempotency-Key. The key goes into the log with the command. For 10 minutes, every node
-// answers a duplicate with the first result, and does not pass it to the apply channel.
+// answers a duplicate with the first result, and does not pass it to the apply channel. Raft's
+// snapshots include those results.
 func (s *server) write(w http.ResponseWriter, r *http.Request) {
 	var result []byte
 	command, err := parse(w, r)
@@ -140,7 +142,7 @@ func (s *server) apply() {
 	}
 }
 
-// The results of a command. The log's deduplication table stores them, so they must not change.
+// The results of a command. The nodes store and compare them, so a later release must keep them.
 const (
 	resultOK      = "+" // the text of the reply follows
 	resultEmpty   = "empty"
