@@ -9,6 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -191,18 +192,24 @@ func declare[S, In, Out any](
 	return &Operation[In, Out]{declared: o}
 }
 
-// mustHaveJSON panics if the type that zero points to cannot be encoded as JSON, or contains a
-// struct none of whose fields JSON would encode. subject names the type's role in the message.
+// mustHaveJSON panics if the type that zero points to cannot be encoded as JSON and decoded again,
+// or contains a struct none of whose fields JSON would encode. subject names the type's role in the
+// message.
 func mustHaveJSON(subject string, zero any) {
 	var unsupported *json.UnsupportedTypeError
 	func() {
 		defer func() { _ = recover() }() // a MarshalJSON method may panic on the zero value
-		_, err := json.Marshal(zero)
+		_, err := stablejson.Marshal(zero)
 		errors.As(err, &unsupported)
 	}()
 	if unsupported != nil {
 		panic(fmt.Sprintf("drystone: %s cannot be sent: JSON does not support the type %s", subject,
 			unsupported.Type))
+	}
+	if f, found := jsonvalue.MisreadField(reflect.TypeOf(zero).Elem()); found {
+		panic(fmt.Sprintf("drystone: %s cannot be sent: Go 1.26 ignores a part of the tag `%s` of the "+
+			"field %s, but this release of Go does not. Remove the options that Go 1.26 lacks, and a "+
+			"name with quotes or symbols", subject, f.Tag, f.Name))
 	}
 	if opaque := jsonvalue.Mute(reflect.TypeOf(zero).Elem()); opaque != nil {
 		panic(fmt.Sprintf("drystone: %s cannot be sent: %s has no fields that JSON encodes. Export its "+

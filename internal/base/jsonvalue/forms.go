@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 var durationType, timeType = reflect.TypeFor[time.Duration](), reflect.TypeFor[time.Time]()
@@ -48,7 +50,7 @@ func toTime(value json.RawMessage) (json.RawMessage, error) {
 		if year := at.UTC().Year(); year < 0 || year > 9999 { // JSON could not send it back in UTC
 			return nil, fmt.Errorf("%q is in the year %d in UTC; years must be 0 to 9999", text, year)
 		}
-		return json.Marshal(at)
+		return stablejson.Marshal(at)
 	}
 	return nil, fmt.Errorf(`%q is not a valid time, such as "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
 }

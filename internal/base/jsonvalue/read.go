@@ -5,6 +5,7 @@ package jsonvalue
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -243,7 +244,10 @@ func inWords(err error, body []byte, p any) error {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	if errors.As(err, &kind) {
-		kind.Field = pathInJSON(reflect.TypeOf(p), kind.Field)
+		kind.Field = pathInJSON(reflect.TypeOf(p), declaredPath(reflect.TypeOf(p), kind.Field))
+	}
+	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok && kind != nil {
+		return corrupt // Go 1.26 returns it as it is, and Go 1.27 wraps it
 	}
 	switch {
 	case errors.As(err, &kind) && kind.Value != "number" &&

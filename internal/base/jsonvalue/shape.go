@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // member is a field of a struct as encoding/json has it.
@@ -186,6 +188,26 @@ func muteWithin(t reflect.Type, seen map[reflect.Type]bool) reflect.Type {
 
 // Names are those of all fields in the JSON of a type, at any depth.
 func Names(t reflect.Type) (names []string) {
+	for _, m := range allMembers(t) {
+		names = append(names, m.name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// MisreadField finds a field within t that this release of Go would not decode from the JSON that
+// Write gives, because it reads the field's tag differently from Go 1.26.
+func MisreadField(t reflect.Type) (_ reflect.StructField, found bool) {
+	for _, m := range allMembers(t) {
+		if !stablejson.AgreesOnTag(m.field.Tag) {
+			return m.field, true
+		}
+	}
+	return reflect.StructField{}, false
+}
+
+// allMembers returns the fields in the JSON of a type, at any depth.
+func allMembers(t reflect.Type) (members []member) {
 	seen := map[reflect.Type]bool{}
 	var add func(reflect.Type)
 	add = func(t reflect.Type) {
@@ -201,12 +223,11 @@ func Names(t reflect.Type) (names []string) {
 				return
 			}
 			for _, m := range membersOf(t) {
-				names = append(names, m.name)
+				members = append(members, m)
 				add(m.kind)
 			}
 		}
 	}
 	add(t)
-	slices.Sort(names)
-	return slices.Compact(names)
+	return members
 }

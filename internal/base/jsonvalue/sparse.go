@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // A node of an older release refuses fields that it does not know. So callers leave out all fields
@@ -101,7 +103,7 @@ func zeroFields(t reflect.Type) map[string]string {
 		return known.(map[string]string)
 	}
 	fields := map[string]string{}
-	text, err := json.Marshal(reflect.New(t).Interface())
+	text, err := stablejson.Marshal(reflect.New(t).Interface())
 	if err == nil {
 		var members map[string]json.RawMessage
 		_ = json.Unmarshal(text, &members) // it was written a moment ago

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // Write writes the value at p. A slice or a map that is nil is an empty one: callers in other
@@ -35,11 +37,5 @@ func filled(_ string, text json.RawMessage, t reflect.Type) (json.RawMessage, er
 	return text, nil
 }
 
-// Plain is json.Marshal, but & and < stay as they are.
-func Plain(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSpace(b.Bytes()), err
-}
+// Plain is json.Marshal, but & and < stay as they are, and all releases of Go give equal bytes.
+func Plain(v any) ([]byte, error) { return stablejson.MarshalPlain(v) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
@@ -30,7 +31,7 @@ func WithDefaults(r operation.Refusal) *operation.Refusal {
 
 // refusalReply encodes a refusal as a reply.
 func refusalReply(r *operation.Refusal) []byte {
-	encoded, err := json.Marshal(WithDefaults(*r))
+	encoded, err := stablejson.Marshal(WithDefaults(*r))
 	if err != nil {
 		panic("drystone: " + err.Error())
 	}

@@ -1,0 +1,240 @@
+package stablejson
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Marshal returns the JSON of v, as json.Marshal does.
+func Marshal(v any) ([]byte, error) { return marshal(v, true) }
+
+// MarshalPlain is like Marshal, but does not escape <, > and &.
+func MarshalPlain(v any) ([]byte, error) { return marshal(v, false) }
+
+func marshal(v any, escapeHTML bool) ([]byte, error) {
+	e := encoder{escapeHTML: escapeHTML, text: make([]byte, 0, 64)}
+	if err := e.encode(reflect.ValueOf(v), false); err != nil {
+		return nil, err
+	}
+	return e.text, nil
+}
+
+// encoder appends values to text.
+type encoder struct {
+	text       []byte
+	escapeHTML bool
+	depth      int                // the number of pointers, maps and slices around the value
+	visiting   map[reference]bool // those of them that are deeper than cycleDepth
+}
+
+// reference identifies a pointer, a map or a slice.
+type reference struct {
+	kind    reflect.Type
+	address uintptr
+	length  int
+}
+
+// cycleDepth is the depth at which the search for cycles begins, so most values do not pay for it.
+const cycleDepth = 1000
+
+// encode appends a value. quoted is set for a field with the option "string".
+func (e *encoder) encode(v reflect.Value, quoted bool) error {
+	if !v.IsValid() {
+		e.text = append(e.text, "null"...)
+		return nil
+	}
+	info := infoOf(v.Type())
+	switch {
+	case info.pointerMarshalsJSON && v.CanAddr():
+		return e.callMarshalJSON(v.Addr(), v.Type())
+	case info.marshalsJSON:
+		return e.callMarshalJSON(v, v.Type())
+	case info.pointerMarshalsText && v.CanAddr():
+		return e.callMarshalText(v.Addr(), v.Type())
+	case info.marshalsText:
+		return e.callMarshalText(v, v.Type())
+	}
+	switch v.Kind() {
+	case reflect.Interface:
+		return e.encode(v.Elem(), quoted)
+	case reflect.Struct:
+		return e.encodeStruct(v, info.fields)
+	case reflect.Array:
+		return e.encodeList(v)
+	case reflect.Pointer, reflect.Map, reflect.Slice:
+		return e.encodeReference(v, quoted)
+	}
+	return e.encodeScalar(v, quoted)
+}
+
+func (e *encoder) callMarshalJSON(v reflect.Value, t reflect.Type) error {
+	m, ok := reflect.TypeAssert[json.Marshaler](v)
+	if !ok || isNilPointer(v) {
+		e.text = append(e.text, "null"...)
+		return nil
+	}
+	var compact bytes.Buffer
+	text, err := m.MarshalJSON()
+	if err == nil {
+		err = json.Compact(&compact, text)
+	}
+	if err != nil {
+		return methodError("MarshalJSON", t, err)
+	}
+	if !e.escapeHTML {
+		e.text = append(e.text, compact.Bytes()...)
+		return nil
+	}
+	escaped := bytes.NewBuffer(e.text)
+	json.HTMLEscape(escaped, compact.Bytes())
+	e.text = escaped.Bytes()
+	return nil
+}
+
+func (e *encoder) callMarshalText(v reflect.Value, t reflect.Type) error {
+	m, ok := reflect.TypeAssert[encoding.TextMarshaler](v)
+	if !ok || isNilPointer(v) {
+		e.text = append(e.text, "null"...)
+		return nil
+	}
+	text, err := m.MarshalText()
+	if err != nil {
+		return methodError("MarshalText", t, err)
+	}
+	e.text = appendString(e.text, string(text), e.escapeHTML)
+	return nil
+}
+
+func methodError(method string, t reflect.Type, err error) error {
+	return fmt.Errorf("json: error calling %s for type %s: %w", method, TypeName(t), err)
+}
+
+func isNilPointer(v reflect.Value) bool { return v.Kind() == reflect.Pointer && v.IsNil() }
+
+func (e *encoder) encodeStruct(v reflect.Value, fields []field) error {
+	e.text = append(e.text, '{')
+	first := true
+	for i := range fields {
+		f := &fields[i]
+		value, err := v.FieldByIndexErr(f.index)
+		if err != nil || f.omits(value) { // the error means that an embedded pointer is nil
+			continue
+		}
+		e.appendName(f.name, first)
+		first = false
+		if err := e.encode(value, f.quoted); err != nil {
+			return err
+		}
+	}
+	e.text = append(e.text, '}')
+	return nil
+}
+
+// appendName begins a member of an object.
+func (e *encoder) appendName(name string, first bool) {
+	if !first {
+		e.text = append(e.text, ',')
+	}
+	e.text = append(appendString(e.text, name, e.escapeHTML), ':')
+}
+
+// encodeReference appends a pointer, a map or a slice, unless it contains itself.
+func (e *encoder) encodeReference(v reflect.Value, quoted bool) error {
+	if v.Kind() == reflect.Map && !isKeyType(v.Type().Key()) {
+		return &json.UnsupportedTypeError{Type: v.Type()}
+	}
+	if v.IsNil() {
+		e.text = append(e.text, "null"...)
+		return nil
+	}
+	e.depth++
+	defer func() { e.depth-- }()
+	if e.depth > cycleDepth {
+		r := reference{kind: v.Type(), address: v.Pointer()}
+		if v.Kind() == reflect.Slice {
+			r.length = v.Len()
+		}
+		if e.visiting[r] {
+			return &json.UnsupportedValueError{Value: v, Str: "encountered a cycle via " + TypeName(r.kind)}
+		}
+		if e.visiting == nil {
+			e.visiting = map[reference]bool{}
+		}
+		e.visiting[r] = true
+		defer delete(e.visiting, r)
+	}
+	switch {
+	case v.Kind() == reflect.Pointer:
+		return e.encode(v.Elem(), quoted)
+	case v.Kind() == reflect.Map:
+		return e.encodeMap(v)
+	case isByte(v.Type().Elem()):
+		e.text = append(base64.StdEncoding.AppendEncode(append(e.text, '"'), v.Bytes()), '"')
+		return nil
+	}
+	return e.encodeList(v)
+}
+
+func (e *encoder) encodeList(v reflect.Value) error {
+	e.text = append(e.text, '[')
+	for i := range v.Len() {
+		if i > 0 {
+			e.text = append(e.text, ',')
+		}
+		if err := e.encode(v.Index(i), false); err != nil {
+			return err
+		}
+	}
+	e.text = append(e.text, ']')
+	return nil
+}
+
+func (e *encoder) encodeMap(v reflect.Value) error {
+	type member struct {
+		name  string
+		value reflect.Value
+	}
+	members := make([]member, 0, v.Len())
+	for rows := v.MapRange(); rows.Next(); {
+		name, err := formatKey(rows.Key())
+		if err != nil {
+			return fmt.Errorf("json: encoding error for type %q: %q", TypeName(v.Type()), err.Error())
+		}
+		members = append(members, member{name, rows.Value()})
+	}
+	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.name, b.name) })
+	e.text = append(e.text, '{')
+	for i, m := range members {
+		e.appendName(m.name, i == 0)
+		if err := e.encode(m.value, false); err != nil {
+			return err
+		}
+	}
+	e.text = append(e.text, '}')
+	return nil
+}
+
+// formatKey returns the name of a map's member. The key's type must pass isKeyType.
+func formatKey(key reflect.Value) (string, error) {
+	if key.Kind() == reflect.String {
+		return key.String(), nil
+	}
+	if isNilPointer(key) {
+		return "", nil
+	}
+	if m, ok := reflect.TypeAssert[encoding.TextMarshaler](key); ok {
+		text, err := m.MarshalText()
+		return string(text), err
+	}
+	if key.CanInt() {
+		return strconv.FormatInt(key.Int(), 10), nil
+	}
+	return strconv.FormatUint(key.Uint(), 10), nil
+}
