@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"unsafe"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // Kinds, as data names them. What a list, a table or a pointer is of stands behind its kind.
@@ -56,7 +58,7 @@ func kindOf(t reflect.Type, path string, depth int) (string, error) {
 		return of(kind, p.ExactValue())
 	}
 	if marshals(t) {
-		return kindOwn + "(" + t.String() + ")", nil
+		return kindOwn + "(" + stablejson.TypeName(t) + ")", nil
 	}
 	switch t.Kind() {
 	case reflect.Bool:

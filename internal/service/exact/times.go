@@ -2,6 +2,7 @@ package exact
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"reflect"
 	"strings"
@@ -97,6 +98,27 @@ func cutZone(all []byte) (own []byte, zone string) {
 	return all[:length], string(all[length:])
 }
 
+// utcOffset is the offset that stands for time.UTC in the encoding of a time.
+const utcOffset = -60
+
+// storedOffset returns the zone's offset, in seconds, from the valid encoding of a time. The offset
+// follows the version and the instant: two bytes of minutes, and in version 2 a byte of seconds.
+//
+// Package time writes that byte signed. Go 1.27 reads it so, but Go 1.26 reads it unsigned, so the
+// result of UnmarshalBinary depends on the release. A snapshot needs the signed value. An input in
+// the log keeps the unsigned value, with which its entry has always been applied.
+func storedOffset(own []byte, signed bool) int {
+	const minutesAt, secondsAt = 13, 15
+	offset := 60 * int(int16(binary.BigEndian.Uint16(own[minutesAt:])))
+	switch {
+	case len(own) == secondsAt:
+		return offset
+	case signed:
+		return offset + int(int8(own[secondsAt]))
+	}
+	return offset + int(own[secondsAt])
+}
+
 func (b *builder) time(t *Type, _ string) error {
 	at := func(p unsafe.Pointer) *time.Time { return (*time.Time)(p) }
 	t.zero = func(p unsafe.Pointer) bool { return *at(p) == time.Time{} }
@@ -122,15 +144,14 @@ func (b *builder) time(t *Type, _ string) error {
 			d.Fail(fmt.Errorf("invalid stored time: %w", err))
 			return
 		}
-		_, offset := at(p).Zone()
-		if last := len(own) - 1; d.stream && own[0] > 1 && int8(own[last]) < 0 {
-			offset -= 256 // package time writes the seconds of an offset signed, and reads them unsigned
-		}
+		offset := storedOffset(own, d.stream)
 		if label, fixed := strings.CutPrefix(zone, labelled); fixed && d.extended {
 			*at(p) = at(p).In(time.FixedZone(label, offset))
 		} else if zone != "" {
 			*at(p) = at(p).In(d.zone(zone))
-		} else if at(p).Location() != time.UTC {
+		} else if offset == utcOffset {
+			*at(p) = at(p).UTC()
+		} else {
 			*at(p) = at(p).In(time.FixedZone("", offset))
 		}
 	}
