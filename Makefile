@@ -103,10 +103,16 @@ portable: ## vet for macOS, build client and raft for Windows, and test the memo
 	GOOS=windows GOARCH=amd64 $(GO) build ./client ./raft
 	GOARCH=386 $(GO) test -count=1 ./internal/node/memory
 
+# Nodes that are built with different releases of Go must agree; see test/gorelease.
+NEWEST_GO ?= go$(shell $(GO) list -m -f '{{.Version}}' go@latest)
+
+newest-go: ## go test ./... and the framework's tests with the newest Go; NEWEST_GO=go1.27.3
+	@export GOTOOLCHAIN=$(NEWEST_GO) && $(GO) version && $(SUITE) unit framework
+
 vulnerabilities: ## govulncheck, which needs the internet
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
-.PHONY: weekly portable vulnerabilities new-seeds client-seeds
+.PHONY: weekly portable newest-go vulnerabilities new-seeds client-seeds
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [full-lint, full-unit, full-e2e, full-framework, full-commands, full-clients, full-browser, full-race, hosts, network, uniques, portable]
+        part: [full-lint, full-unit, full-e2e, full-framework, full-commands, full-clients, full-browser, full-race, hosts, network, uniques, portable, newest-go]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}
