@@ -57,8 +57,11 @@ func (o *ClusterView) advise(command string, dev bool) string {
 		if !strings.HasPrefix(command, "drystone") {
 			return "An operation is not deterministic, or a release changed an operation's behaviour " +
 				"without checking Context.Version; drystonetest.Check and drystonetest.Upgrade detect both. " +
-				"Restart the diverged nodes with a release that behaves as before. If a node still " +
-				"differs, let it rejoin with an empty data directory (`" + command + " member replace`)."
+				"After an upgrade, start the upgraded nodes with a release that behaves as before. " +
+				"Otherwise do not restart or replace any running node, because it would replay the log. " +
+				"Stop the clients, and run `" + command + " backup FILE` with only the address of a " +
+				"node whose state is correct in --endpoints. Then fix the operation, and restore the " +
+				"cluster from FILE: see docs/guides/service-upgrades.md#comparison-of-states."
 		}
 		return "In a program with a log, a release may have changed a reply: see " +
 			"docs/guides/service-upgrades.md#a-program-with-a-log. In the store, this is a bug in " +

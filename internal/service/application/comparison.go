@@ -83,8 +83,8 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	}
 	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
 		"the log: an operation is not deterministic, or this release changes an operation's behavior "+
-		"without checking Context.Version. Start the node with a release that behaves like the "+
-		"previous one. If it stops again, replace it (member replace)", c.At)
+		"without checking Context.Version. After an upgrade, start this node with a release that "+
+		"behaves like the previous one. Otherwise: %s", c.At, restoreAdvice)
 }
 
 // startComparison starts a comparison of the nodes' states as of the current command, and chooses
@@ -133,8 +133,13 @@ func (m *Machine) logSplit(wasSplit bool) {
 }
 
 const splitWarning = "the nodes have different states, and no majority agrees: an operation is " +
-	"not deterministic. Keep the node whose state is correct, and replace the others " +
-	"(member replace)"
+	"not deterministic. To keep the correct state, " + restoreAdvice
+
+// restoreAdvice is the remedy for an operation that is not deterministic. Only a backup copies a
+// node's state. A node that is restarted or replaced replays the log, and differs again.
+const restoreAdvice = "do not restart or replace any running node, because it would replay the " +
+	"log. Stop the clients, take a backup from a node whose state is correct, fix the operation, " +
+	"and restore the cluster from that backup (docs/guides/service-upgrades.md#comparison-of-states)"
 
 // stateHash computes, in the background, the hash of the state as it was when a comparison of the
 // nodes' states started. The hash depends only on the values in the state: it ignores which
