@@ -138,11 +138,10 @@ func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reade
 // Hash replaces the hash by which nodes detect that their states have diverged. The function runs
 // after each log entry, so it must be fast.
 //
-// By default, nodes compare a hash of the whole state every 30 seconds, or less often if hashing is
-// slow. With [App.Snapshot] and without Hash, they compare only the results of all writes, and so
-// they do while copying the state takes more than 25 ms. A release
-// that changes the hash, or is the first to call Hash or Snapshot, must declare a new
-// version with [App.Upgrade].
+// By default, nodes compare a hash of the whole state every 30 seconds, or less often if that would
+// take more than 1% of one core. With [App.Snapshot] and without Hash, they compare only the
+// results of all writes. A release that changes the hash, or is the first to call Hash or Snapshot,
+// must declare a new version with [App.Upgrade].
 func (a *App[S]) Hash(of func(*S) uint64) {
 	var hash func(any) uint64
 	if of != nil {

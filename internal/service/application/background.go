@@ -24,9 +24,6 @@ const (
 
 	// defaultCompareInterval is how often the nodes compare their states, if there were writes.
 	defaultCompareInterval = 30 * time.Second
-	// hashPauseFactor limits the share of time that is spent on hashing the state. If the leader's
-	// last hash took time t, it starts state comparisons at least hashPauseFactor*t apart.
-	hashPauseFactor = 100
 
 	attemptTimeout = 10 * time.Second      // for one attempt to submit a control command
 	retryBackoff   = 50 * time.Millisecond // between attempts to submit a control command
@@ -111,7 +108,7 @@ func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 // comparisons.
 func (i *Instance) compareLoop(ctx context.Context, n Node) {
 	interval := i.App.CompareInterval
-	ticker, lastStart := time.NewTicker(interval), time.Time{}
+	ticker, schedule := time.NewTicker(interval), comparisonSchedule{interval: interval}
 	defer ticker.Stop()
 	for {
 		select {
@@ -128,14 +125,11 @@ func (i *Instance) compareLoop(ctx context.Context, n Node) {
 		if _, reported := c.Told[status.NodeID]; c.Hash != 0 && !reported {
 			submit(hashReport{status.NodeID, c.At, c.Hash})
 		}
-		if (c.Writes > 0 || c.Split) && status.LeaderID == status.NodeID && len(status.Members) > 1 &&
-			time.Since(lastStart) >= hashPauseFactor*c.Took {
-			start := hashReport{}
-			if c.Slow {
-				start = compareResults
+		schedule.observe(c, time.Now())
+		if status.LeaderID == status.NodeID && len(status.Members) > 1 {
+			if start, isDue := schedule.next(c, len(status.Members), time.Now()); isDue {
+				submit(start)
 			}
-			submit(start)
-			lastStart = time.Now()
 		}
 		cancel()
 	}

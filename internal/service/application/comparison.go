@@ -27,8 +27,10 @@ type comparison struct {
 // comparisonStatus is the reply to a kindComparison query.
 type comparisonStatus struct {
 	comparison
-	Took time.Duration // how long it took to hash the state
-	Slow bool          // copying the state blocks writes for slowCopyTime or longer
+	Took    time.Duration // how long it took to copy and to hash the state
+	Hashing bool          // the hash is still being computed
+	Slow    bool          // copying the state blocks writes for slowCopyTime or longer
+	Tight   bool          // the heap has no space for a copy of the state
 }
 
 // hashReport is the command by which a node reports the hash of its state. At identifies the
@@ -111,10 +113,12 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		//
 		// With App.Hash, the node does take part. That hash does not depend on the types, and it reveals
 		// a write that this release executes differently.
-	case m.app.Hash == nil && m.app.Freeze == nil &&
-		(m.heapTight || m.copyTime() >= 2*slowCopyTime):
+	case m.app.Hash == nil && m.app.Freeze == nil && (m.heapTight || m.lastCopy.isTooRecent()):
 	case m.app.Hash == nil && m.app.Freeze == nil:
+		start := time.Now()
 		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
+		m.lastCopy = timedCopy{ended: time.Now(), took: time.Since(start)}
+		m.stateHash.took.Store(int64(m.lastCopy.took))
 	default:
 		c.Hash = m.Hash()
 	}
@@ -149,17 +153,19 @@ type stateHash struct {
 	results uint64        // replicated.Results when the comparison started
 	state   *exact.Frozen // nil once the computation has started
 	hash    atomic.Uint64 // 0 until the computation has finished
-	took    atomic.Int64  // how long the computation took, as a time.Duration
+	took    atomic.Int64  // how long the copy and the computation took, as a time.Duration
+	ended   atomic.Bool   // the computation has finished or failed
 }
 
 func (s *stateHash) compute(state *exact.Frozen) {
+	defer s.ended.Store(true)
 	defer func() { _ = recover() }() // treat a panic in an AppendBinary method like an error
 	start := time.Now()
 	hash, err := state.Hash()
 	if err != nil {
 		return // the next snapshot fails for the same reason, and reports the error to the user
 	}
-	s.took.Store(int64(time.Since(start)))
+	s.took.Add(int64(time.Since(start)))
 	s.hash.Store(max(1, statemachine.Mix(s.results, hash)))
 }
 
@@ -180,12 +186,14 @@ func (m *Machine) comparisonStatus() comparisonStatus {
 		comparison: m.Compared,
 		Slow: m.Exact && m.app.Hash == nil && m.app.Freeze == nil &&
 			m.copyTime() >= slowCopyTime,
+		Tight: m.heapTight,
 	}
 	if s := m.stateHash; s != nil {
 		if s.state != nil {
 			go s.compute(s.state)
 			s.state = nil
 		}
+		status.Hashing = !s.ended.Load()
 		status.Took = time.Duration(s.took.Load())
 	}
 	status.Hash = m.comparedHash()

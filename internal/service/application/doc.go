@@ -33,7 +33,8 @@
 // step would succeed, skips it as well (panics.go, panicqueue.go).
 //
 // The leader periodically starts a comparison, in which each node reports the hash of its state at
-// one log position. A node that differs from the majority stops (comparison.go).
+// one log position. A node that differs from the majority stops (comparison.go). A large state is
+// compared less often (schedule.go).
 //
 // A state machine cannot append to the log itself. Instance.Run appends the release announcements,
 // panic reports and state hashes for it, through the small interface Node (background.go).

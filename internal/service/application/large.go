@@ -11,15 +11,31 @@ import (
 
 // Writes are blocked while the node copies the plain Go maps and slices of a state, unlike its
 // drystone.Maps. So the node's status warns of a map or slice with largeElements or more. And if a
-// copy is slow, the node makes none just to compare states.
+// copy is slow, the nodes compare their states less often.
 const (
 	largeElements = 100_000
 
-	// If a copy takes slowCopyTime or longer, a leader starts comparisons that cover only the writes
-	// and their results, and not the state. If it takes twice as long, a node also takes no part in a
-	// comparison of whole states.
+	// If a copy takes slowCopyTime or longer, a leader fills the pauses between the comparisons of
+	// whole states with comparisons that cover only the writes and their results.
 	slowCopyTime = 25 * time.Millisecond
+
+	// copyPauseFactor limits the share of a replay that is spent on slow copies. It is far below
+	// hashPauseFactor, so that a node which is slower than its leader still takes part in each
+	// comparison.
+	copyPauseFactor = 10
 )
+
+// timedCopy records when a copy of the state for a comparison ended, and how long it took.
+type timedCopy struct {
+	ended time.Time
+	took  time.Duration
+}
+
+// isTooRecent reports whether the node should skip the next copy. Without that, a node that replays
+// its log would make a slow copy for every past comparison.
+func (c timedCopy) isTooRecent() bool {
+	return c.took >= slowCopyTime && time.Since(c.ended) < copyPauseFactor*c.took
+}
 
 // copyTime returns how long a copy of the state takes, as measured at the last checkpoint. Unless
 // the state is known to be large, it returns the shorter time of the last two checkpoints, because

@@ -24,6 +24,7 @@ type Machine struct {
 
 	restoredHash uint64               // hash from the restored snapshot; 0 once the state changes
 	stateHash    *stateHash           // background hash for a state comparison; may be nil
+	lastCopy     timedCopy            // the last copy of the state for a comparison
 	undo         undoLog              // for the rollback after a panic
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	heapTight    bool                 // see SetHeapTight
