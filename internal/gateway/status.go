@@ -76,6 +76,7 @@ func (g *Gateway) complete(s *api.Status) {
 	if app.Status != nil {
 		s.Application = app.Status()
 	}
+	warnOfReplay(s)
 	g.warnOfHold(s)
 	if g.config.WarnOfFlags != nil {
 		g.config.WarnOfFlags(s)
@@ -96,6 +97,18 @@ func (g *Gateway) complete(s *api.Status) {
 	s.Warning, s.Warnings = "", nil
 	for _, w := range all {
 		s.Warn(w.Kind, app.renameCommands(w.Message))
+	}
+}
+
+// warnOfReplay warns if the replay of a service's log has given a wrong state.
+func warnOfReplay(s *api.Status) {
+	if s.ReplayWarning == "" {
+		return
+	}
+	s.Warn(warning.StatesDiffer, s.ReplayWarning)
+	if s.Health == api.HealthOK {
+		s.Health = api.HealthDegraded
+		s.Reason += "; this node's replay of its log has given a different state"
 	}
 }
 
@@ -147,6 +160,10 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	case !g.hasReplayedLog(ctx):
 		return Errorf(CodeBehind, "Node %d is replaying its log: it has applied up to index %d of %d.",
 			s.NodeID, s.Applied, committed)
+	}
+	if status := g.Application().Status; status != nil && status().RefusesClients {
+		return Errorf(api.CodeQuarantined, "The replay of node %d's log has given a wrong state.",
+			s.NodeID)
 	}
 	return nil
 }

@@ -4,22 +4,34 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/base/warning"
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/service/application"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 )
 
-type ticket struct{ ID string }
+type ticket struct {
+	ID    string
+	Drawn time.Time
+}
 
 // newTickets returns a service whose write "draw" stores the result of newID.
 func newTickets(newID func() string) *drystone.App[ticket] {
 	app := drystone.New[ticket]("tickets")
-	drystone.Write(app, "draw", func(s *ticket, _ *drystone.Context, _ int) (int, error) {
+	application.Of(app).CompareInterval = time.Second
+	drystone.Write(app, "draw", func(s *ticket, ctx *drystone.Context, _ int) (int, error) {
 		s.ID = newID()
+		s.Drawn = ctx.Now
 		return 0, nil
+	})
+	drystone.Write(app, "show", func(s *ticket, _ *drystone.Context, _ int) (string, error) {
+		return s.ID, nil
 	})
 	drystone.Read(app, "get", func(s *ticket, _ *drystone.Context, _ int) (string, error) {
 		return s.ID, nil
@@ -28,12 +40,12 @@ func newTickets(newID func() string) *drystone.App[ticket] {
 }
 
 // awaitComparisons lets enough virtual time pass for the nodes to compare their states.
-func awaitComparisons() { time.Sleep(2 * time.Minute) }
+func awaitComparisons() { time.Sleep(4 * time.Second) }
 
 // drawTicket writes once all nodes have announced their releases, and waits for a comparison.
 func (c *cluster) drawTicket() {
 	c.t.Helper()
-	time.Sleep(5 * time.Second)
+	time.Sleep(3 * time.Second)
 	if err := c.node(c.leader()).Write(c.t.Context(), "draw", 0, nil); err != nil {
 		c.t.Fatal(err)
 	}
@@ -66,7 +78,8 @@ func TestDivergenceAdviceRestoresChosenState(t *testing.T) {
 				isFixed := false
 				c := newCluster(t, 3, func(i int, o drystone.Options) (*drystone.Node, error) {
 					if isFixed || hasMajority && i != 2 {
-						return newTickets(func() string { return fmt.Sprint(isFixed) }).Start(o)
+						id := fmt.Sprint(isFixed)
+						return newTickets(func() string { return id }).Start(o)
 					}
 					return newTickets(rand.Text).Start(o)
 				})
@@ -84,21 +97,8 @@ func TestDivergenceAdviceRestoresChosenState(t *testing.T) {
 					chosen = 1
 				}
 				want := c.readTicket(chosen)
-				var backup bytes.Buffer
-				if err := c.node(chosen).Backup(t.Context(), &backup); err != nil {
-					t.Fatal(err)
-				}
-				c.stop(c.all()...)
 				isFixed = true
-				for i := range c.options {
-					c.options[i].Dir = t.TempDir()
-				}
-				if err := drystone.Restore(c.options[0].Dir, &backup); err != nil {
-					t.Fatal(err)
-				}
-				c.start(c.all()...)
-				awaitComparisons()
-
+				c.restoreFrom(chosen)
 				c.wantHealthy("after the restore")
 				for _, i := range c.all() {
 					if got := c.readTicket(i); got != want {
@@ -108,4 +108,215 @@ func TestDivergenceAdviceRestoresChosenState(t *testing.T) {
 			})
 		})
 	}
+}
+
+// newExpiringCluster returns nodes that have agreed on the ID "early". A replay gives "late".
+func newExpiringCluster(t *testing.T) *cluster {
+	deadline := time.Now().Add(6 * time.Second)
+	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		return newTickets(func() string {
+			if time.Now().After(deadline) {
+				return "late"
+			}
+			return "early"
+		}).Start(o)
+	})
+	c.drawTicket()
+	return c
+}
+
+func (c *cluster) restart(nodes ...int) {
+	c.stop(nodes...)
+	c.start(nodes...)
+}
+
+// wantReplayWarning checks that a node warns of its replay, and whether it serves clients.
+func (c *cluster) wantReplayWarning(i int, serves bool) {
+	c.t.Helper()
+	ctx, n := c.t.Context(), c.node(i)
+	for call, err := range map[string]error{
+		"write": n.Write(ctx, "show", 0, nil), "read": n.Read(ctx, "get", 0, nil),
+	} {
+		if (err == nil) != serves || !serves && !strings.Contains(err.Error(), "replay") {
+			c.t.Errorf("a %s at node %d returns %v", call, i+1, err)
+		}
+	}
+	if e := serverOf(n).Gateway().CheckReady(ctx); (e == nil) != serves {
+		c.t.Errorf("the readiness check of node %d returns %v", i+1, e)
+	}
+	if s := readStatus[api.Status](n); s.Health == "ok" || !s.HasWarning(warning.StatesDiffer) {
+		c.t.Errorf("node %d is %s, with the warning %q", i+1, s.Health, s.Warning)
+	}
+}
+
+func TestReplayDiffersBesideLastCorrectNode(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newExpiringCluster(t)
+		for range 2 { // the second replay includes comparisons without a majority
+			c.restart(1, 2)
+			c.wantReplayWarning(1, false)
+			for range 2 {
+				var id string
+				if err := c.node(0).Write(t.Context(), "show", 0, &id); err != nil || id != "early" {
+					t.Fatalf("a write at the correct node returns %q, %v", id, err)
+				}
+				awaitComparisons()
+				c.wantReplayWarning(1, false)
+				c.wantReplayWarning(2, false)
+			}
+		}
+		c.restoreFrom(0)
+		c.wantHealthy("after the restore")
+		if id := c.readTicket(2); id != "early" {
+			t.Errorf("the restored cluster has the ID %q", id)
+		}
+	})
+}
+
+// The reply to a write comes from the node that was called, and not from the leader.
+func TestReplayDiffersAtLeader(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newExpiringCluster(t)
+		c.restart(1)
+		time.Sleep(5 * time.Second)
+		if _, err := c.node(0).TransferLeadership(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		var id string
+		if err := c.node(0).Write(t.Context(), "show", 0, &id); err != nil || id != "early" {
+			t.Fatalf("a write at a correct node returns %q, %v", id, err)
+		}
+		awaitComparisons()
+		c.wantReplayWarning(1, false)
+	})
+}
+
+func TestReplayDiffersAtAllNodes(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newExpiringCluster(t)
+		for range 2 {
+			c.restart(c.all()...)
+			awaitComparisons()
+			for _, i := range c.all() {
+				c.wantReplayWarning(i, true)
+			}
+		}
+		c.restoreFrom(0)
+		c.wantHealthy("after the restore")
+	})
+}
+
+// A deterministic service passes the check after kills, a replacement, a restore, and releases that
+// change its types or fix a panic.
+func TestReplayOfDeterministicServicePasses(t *testing.T) {
+	for _, entries := range []string{"7", "100000"} {
+		t.Run("snapshot-entries="+entries, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) { replayDeterministicService(t, entries) })
+		})
+	}
+}
+
+func replayDeterministicService(t *testing.T, snapshotEntries string) {
+	type first struct {
+		Count int32
+		Seen  map[int]bool
+	}
+	type extended struct {
+		Note  string
+		Seen  map[int]bool
+		Count int32
+	}
+	type widened struct {
+		Count int64
+		Seen  map[int]bool
+		Note  string
+	}
+	start := newCounter(1, func(s *first) { s.Count++ }, func(s *first) *map[int]bool {
+		return &s.Seen
+	})
+	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		o.Flags = append(o.Flags, "--snapshot-entries="+snapshotEntries)
+		return start(o)
+	})
+	check := func(when string) {
+		t.Helper()
+		awaitComparisons()
+		c.wantHealthy(when)
+		c.node(0).Write(t.Context(), "mark", 0, nil) // it panics until version 2
+		c.drawTicket()
+		c.wantHealthy(when + " and a write")
+	}
+	check("after the start")
+	c.killAll()
+	c.restart(c.all()...)
+	check("after a kill")
+
+	c.stop(2)
+	time.Sleep(5 * time.Second)
+	if _, err := c.node(0).ReplaceMember(t.Context(), 3); err != nil {
+		t.Fatal(err)
+	}
+	os.RemoveAll(c.options[2].Dir)
+	c.start(2)
+	check("after a replacement")
+
+	start = newCounter(1, func(s *extended) { s.Count++ }, func(s *extended) *map[int]bool {
+		return &s.Seen
+	})
+	c.restart(c.all()...)
+	check("after a new field")
+	start = newCounter(2, func(s *widened) { s.Count++ }, func(s *widened) *map[int]bool {
+		return &s.Seen
+	})
+	for _, i := range c.all() {
+		c.restart(i)
+		check("during an upgrade")
+	}
+	c.restart(c.all()...)
+	check("after an upgrade")
+	c.restoreFrom(1)
+	c.restart(c.all()...)
+	check("after a restore")
+}
+
+// newCounter returns the Start method of a release. Its write "mark" panics before version 2.
+func newCounter[S any](version int, count func(*S), seen func(*S) *map[int]bool) func(
+	drystone.Options,
+) (*drystone.Node, error) {
+	app := drystone.New[S]("counter")
+	application.Of(app).CompareInterval = time.Second
+	drystone.Write(app, "draw", func(s *S, _ *drystone.Context, _ int) (int, error) {
+		count(s)
+		return 0, nil
+	})
+	drystone.Write(app, "mark", func(s *S, ctx *drystone.Context, key int) (int, error) {
+		count(s)
+		if ctx.Version >= 2 {
+			*seen(s) = map[int]bool{}
+		}
+		(*seen(s))[key] = true
+		return 0, nil
+	})
+	if version == 2 {
+		app.Upgrade(2, func(*S, *drystone.Context) {})
+	}
+	return app.Start
+}
+
+// restoreFrom replaces the cluster with one that is restored from a backup of node i.
+func (c *cluster) restoreFrom(i int) {
+	c.t.Helper()
+	var backup bytes.Buffer
+	if err := c.node(i).Backup(c.t.Context(), &backup); err != nil {
+		c.t.Fatal(err)
+	}
+	c.stop(c.all()...)
+	for i := range c.options {
+		c.options[i].Dir = c.t.TempDir()
+	}
+	if err := drystone.Restore(c.options[0].Dir, &backup); err != nil {
+		c.t.Fatal(err)
+	}
+	c.start(c.all()...)
+	awaitComparisons()
 }

@@ -142,7 +142,8 @@ var (
 	UpgradePanicked = declare("upgrade_panicked", urgent,
 		"A service's [upgrade function](../guides/service-upgrades.md) panicked, and was rolled back")
 	StatesDiffer = declare("states_differ", urgent,
-		"The nodes of a service have different states, and no majority agrees")
+		"No majority of a service's nodes has the same state, or the node's "+
+			"[replay differs](../guides/service-upgrades.md#comparison-of-states)")
 	SnapshotFailing = declare("snapshot_failing", urgent,
 		"A service's own encoder [cannot write its state]"+
 			"(../reference/service-reference.md#a-state-that-cannot-be-saved), so the log grows")

@@ -109,6 +109,9 @@ type Application struct {
 	Held  bool   `json:"app_held,omitempty"`  // the setting hold-upgrades
 
 	Advice string `json:"-"` // for the developers; it becomes an advisory warning
+
+	ReplayWarning  string `json:"-"` // set if the node's replay differs from a recorded comparison
+	RefusesClients bool   `json:"-"` // because of that, the node is not ready
 }
 
 // Warn adds a warning to Warnings, and its message to Warning.

@@ -1,6 +1,7 @@
 package application
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -38,13 +39,14 @@ func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operatio
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
-		if o.Read {
-			return nil
+		if refused := i.replay.refuseCall(); refused != nil || o.Read {
+			return refused
 		}
 		if refused := i.panics.refuseWrite(); refused != nil || i.isFullySupported(o.Name) {
 			return refused
 		}
-		return refuseUnsupported(ask(append([]byte{kindSupport}, command...)))
+		support := ask(append([]byte{kindSupport}, command...))
+		return cmp.Or(i.replay.refuseCall(), refuseUnsupported(support))
 	}
 }
 

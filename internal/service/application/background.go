@@ -35,7 +35,12 @@ const (
 func (i *Instance) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
 	wg.Go(func() { i.reportLoop(ctx, n) })
-	i.compareLoop(ctx, n)
+	awaitCatchUp(ctx, n)
+	if i.replay.differs() {
+		i.probeLoop(ctx, n)
+	} else {
+		i.compareLoop(ctx, n)
+	}
 	wg.Wait()
 }
 

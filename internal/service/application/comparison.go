@@ -57,6 +57,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 		m.startComparison(ctx, report == compareResults)
 		return nil
 	}
+	m.instance.replay.reports.Add(1)
 	c := &m.Compared
 	if report.At != c.At {
 		return nil // the report belongs to an earlier comparison
@@ -80,7 +81,11 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 		c.Split = !majority
 		m.logSplit(wasSplit)
 	}
-	if own := m.comparedHash(); !majority || own == 0 || own == commonest {
+	own := m.comparedHash()
+	if majority && own == 0 {
+		m.recordMajority(commonest)
+	}
+	if !majority || own == 0 || own == commonest || m.instance.replay.differs() {
 		return nil
 	}
 	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
@@ -100,6 +105,8 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		// A member may run drystone 0.2, which restores and hashes some states differently. So this
 		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
 		// diverged, and stop.
+	case m.instance.replay.differs():
+		// This node reports no hash; see replaycheck.go.
 	case !m.Members.sameVersion(ctx.Members):
 		// The members run different releases, which may hash or save the state differently. Compare
 		// only the hash of all writes and their results.

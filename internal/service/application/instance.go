@@ -29,6 +29,7 @@ type Instance struct {
 	supportedIn sync.Map
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
+	replay replayVerdict
 }
 
 // NewInstance returns an instance for one node. It panics if the state's type cannot be saved in a
@@ -58,6 +59,7 @@ func (i *Instance) Status() api.Application {
 	return api.Application{
 		State: int(i.version.Load()), Program: i.App.Version(), Lacks: i.mismatch.Load().(string),
 		Held: i.held.Load(), Advice: i.advice.Load().(string),
+		ReplayWarning: i.replay.formatWarning(), RefusesClients: i.replay.refusesClients(),
 	}
 }
 

@@ -25,6 +25,7 @@ type Machine struct {
 	restoredHash uint64               // hash from the restored snapshot; 0 once the state changes
 	stateHash    *stateHash           // background hash for a state comparison; may be nil
 	lastCopy     timedCopy            // the last copy of the state for a comparison
+	replayed     replayCheck          // compares the replay at startup with a recorded comparison
 	undo         undoLog              // for the rollback after a panic
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	heapTight    bool                 // see SetHeapTight
@@ -206,15 +207,22 @@ func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
 	case kindAnnounce:
 		return codec.AppendBool(nil, m.Members.has(query[1:]))
 	case kindComparison:
+		m.checkReplay()
+		m.replayed.hasEnded = true
 		status := m.comparisonStatus()
 		return comparisonStatusType.Append(nil, &status)
 	case kindSupport:
+		m.checkReplay() // this query precedes the node's first write
 		return m.querySupport(ctx.Members, query[1:])
 	case kindNewer:
 		return m.newerMembers(ctx.Members, query[1:])
 	case kindStart:
 		started := m.Members.Common > 0
 		return codec.AppendBool(nil, started && slices.Equal(m.Members.Counted, ctx.Members))
+	}
+	m.checkReplay()
+	if refused := m.instance.replay.refuseCall(); refused != nil {
+		return refusalReply(refused)
 	}
 	if refused := m.refuseEarlyRead(query); refused != nil {
 		return refusalReply(refused)

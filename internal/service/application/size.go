@@ -32,6 +32,9 @@ func (m *Machine) SetHeapTight(tight bool) {
 	if m.heapTight = tight; tight && m.stateHash != nil && m.stateHash.state != nil {
 		m.stateHash = nil
 	}
+	if tight {
+		m.replayed.own = nil
+	}
 }
 
 // byteCounter counts the bytes that are written to it.

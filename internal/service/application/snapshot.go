@@ -79,6 +79,7 @@ func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 // Discard drops the state ahead of a Restore.
 func (m *Machine) Discard() {
 	m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil
+	m.replayed.own = nil
 	m.collectIfTight()
 }
 
@@ -125,6 +126,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
 	m.restoredHash, m.stateHash = h.Hash, nil
+	m.replayed.own = nil
 	m.logSplit(false)
 	m.instance.epoch.Add(1)
 	m.publishStatus()

@@ -212,6 +212,14 @@ func (t *Type) HasOwnEncoding() bool {
 	})
 }
 
+// HasChangeableEncoding is like HasOwnEncoding, but ignores time.Time, whose encoding a release of
+// the program cannot change.
+func (t *Type) HasChangeableEncoding() bool {
+	return slices.ContainsFunc(t.within(), func(in *Type) bool {
+		return strings.HasPrefix(in.kind, kindOwn) && in.kind != kindOwn+"(time.Time)"
+	})
+}
+
 // within returns t and all types that its values may contain or refer to.
 func (t *Type) within() []*Type {
 	all := []*Type{t}

@@ -1,0 +1,140 @@
+package application
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/core/operation"
+)
+
+// An operation that reads the clock may agree on all running nodes, and yet behave differently when
+// a node replays its log. So before a node serves its first call, it checks its replay against the
+// last comparison in the log in which a majority had the same hash.
+//
+// A node whose replay differs does not stop, because a backup of the last correct member needs a
+// majority. It takes no further part in comparisons, so that such nodes never outvote that member.
+// Hence any later hash in the log comes from a member that has not lost the recorded state. The
+// node refuses clients while such hashes arrive. If none does, no better state is left, and the
+// node serves its own, with a warning.
+
+// replayCheck is a Machine's progress in checking its replay. It is local to the node.
+type replayCheck struct {
+	own      *stateHash // the replayed state at the recorded comparison; nil if there is none
+	recorded uint64     // the majority's hash in that comparison
+	hasEnded bool       // the node has caught up, and judges later comparisons as they happen
+}
+
+// replayVerdict is the result of the check, for the goroutines of an Instance.
+type replayVerdict struct {
+	differsAt atomic.Uint64 // comparison.At of the comparison that the replay contradicts, or 0
+	serves    atomic.Bool   // no member with the recorded state is left
+	reports   atomic.Uint64 // counts the hashes that the node has applied from the log
+}
+
+// recordMajority keeps the current comparison for checkReplay, if the node is replaying its log. It
+// skips a state in which a type has its own encoding, because a release may change that encoding,
+// and with it the hash, without declaring a version.
+func (m *Machine) recordMajority(hash uint64) {
+	if !m.replayed.hasEnded && m.stateHash != nil && !m.app.stateType.HasChangeableEncoding() {
+		m.replayed.own = m.stateHash
+		m.replayed.recorded = hash
+	}
+}
+
+// checkReplay compares the replayed state with the recorded hash, unless it has already done so. It
+// blocks for one hash of the state, because no call may see the state before the verdict.
+func (m *Machine) checkReplay() {
+	own := m.replayed.own
+	if own == nil {
+		return
+	}
+	m.replayed.own = nil
+	if own.state != nil {
+		own.compute(own.state)
+		own.state = nil
+	}
+	if hash := own.hash.Load(); hash != 0 && hash != m.replayed.recorded {
+		m.instance.replay.differsAt.CompareAndSwap(0, own.at)
+	}
+}
+
+func (v *replayVerdict) differs() bool { return v.differsAt.Load() != 0 }
+
+func (v *replayVerdict) refusesClients() bool { return v.differs() && !v.serves.Load() }
+
+// refuseCall returns the refusal for a client's call, or nil if the node serves clients.
+func (v *replayVerdict) refuseCall() *operation.Refusal {
+	if !v.refusesClients() {
+		return nil
+	}
+	return &operation.Refusal{
+		Status: 503, Code: string(api.CodeQuarantined), Title: "The node's state is wrong",
+		Detail: "The node's replay of its log gave a different state than the nodes had before.",
+		Next:   "Retry on another node. `GET /v1/status` on this node has the remedy.",
+	}
+}
+
+// formatWarning returns the warning for the node's status, or "" if its replay does not differ.
+func (v *replayVerdict) formatWarning() string {
+	if !v.differs() {
+		return ""
+	}
+	cause := fmt.Sprintf("this node's replay of its log differs from the state that a majority had "+
+		"at write %d: an operation is not deterministic, or this release changes an operation's "+
+		"behavior without checking Context.Version. ", v.differsAt.Load())
+	if v.refusesClients() {
+		return cause + "The node serves no client while another member may have that state. After an " +
+			"upgrade, start this node with a release that behaves like the previous one. Otherwise: " +
+			restoreAdvice
+	}
+	return cause + "No member reports that state any more, so the node serves its own, and " +
+		"acknowledged writes may be lost. Fix the operation, and restore the cluster from an earlier " +
+		"backup, or from a new one to accept the loss " +
+		"(docs/guides/service-upgrades.md#comparison-of-states)"
+}
+
+// awaitCatchUp returns once the node has caught up and checked its replay, or ctx is canceled.
+func awaitCatchUp(ctx context.Context, n Node) {
+	for ctx.Err() == nil {
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		result := n.Query(attempt, []byte{kindComparison}, api.ReadOptions{})
+		cancel()
+		if result.Code == "" {
+			return
+		}
+		sleep(ctx, retryBackoff)
+	}
+}
+
+// probeLoop replaces compareLoop on a node whose replay differs. It starts comparisons, and lets
+// the node serve clients while no member answers them. A member needs up to two intervals for that.
+func (i *Instance) probeLoop(ctx context.Context, n Node) {
+	for ctx.Err() == nil {
+		before := i.replay.reports.Load()
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		start := api.Request{Kind: api.MachineCommand, Command: hashReport{}.command()}
+		result, _ := n.Do(attempt, start)
+		cancel()
+		if result.Outcome != api.Applied {
+			sleep(ctx, retryBackoff)
+			continue
+		}
+		sleep(ctx, 5*i.App.CompareInterval/2)
+		// Without a majority, the node would not have received an answer.
+		awaitCatchUp(ctx, n)
+		if ctx.Err() == nil {
+			i.replay.serves.Store(i.replay.reports.Load() == before)
+		}
+	}
+}
+
+// sleep returns after a delay, or when ctx is canceled.
+func sleep(ctx context.Context, delay time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(delay):
+	}
+}
