@@ -46,7 +46,7 @@ var errReached = errors.New("the snapshot includes the position")
 // state belongs to that cluster and is ahead of the log, the state is kept and CheckLog returns
 // nil, provided that the journal has the replies that the replay needs.
 func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) error) error {
-	if m.isSuperseded {
+	if m.isSuperseded && !m.hasJustJoined(replay) {
 		return otherHistory("the directory is from before a restore, a recovery, a replacement or " +
 			"a repair, and the database is from after it")
 	}
@@ -68,6 +68,13 @@ func (m *Machine) CheckLog(recovered string, replay func(statemachine.Machine) e
 		return nil
 	}
 	return ErrAhead
+}
+
+// hasJustJoined reports whether the data directory has joined a cluster, and has no command yet. It
+// is then a replacement, even if its cluster has gone back to copies that precede the position.
+func (m *Machine) hasJustJoined(replay func(statemachine.Machine) error) bool {
+	dry := &dryRun{goal: 1}
+	return m.ancestry.admitted > 0 && replay(dry) == nil && dry.op == 0
 }
 
 // dryRun is a machine that only finds the op of a log's last command, and the log's history up to a

@@ -58,8 +58,8 @@
 //     harmless: they look up no reply beyond the position, and the record of a command with that op
 //     replaces it.
 //   - history: the hash of all results (u64); the last command's index (v), log time (v) and
-//     checksum (u32); the hash of the origin's cluster ID (u64) and its last index (v); the owner's
-//     node ID (v) and index of admission (v); the hash of each former owner (u64).
+//     checksum (u32); the hash of the origin's cluster ID (u64); the owner's node ID (v) and index
+//     of admission (v); the hash of each former owner or origin (u64), oldest first.
 //   - reference: the hash of all results (u64), the owner of the position, and the op that the
 //     position must have reached (v).
 //   - restore mark: a position.

@@ -36,11 +36,11 @@ func identify(ctx *statemachine.Context, command []byte) commandID {
 // ancestry names the data directories that are older than a position's owner.
 type ancestry struct {
 	// origin is the hash of the ID of the cluster from which the owner's cluster was restored or
-	// recovered, or 0. originIndex is the last entry of that cluster's data.
-	origin, originIndex uint64
+	// recovered, or 0.
+	origin uint64
 	// node is the owner's node ID, and admitted is the index at which the owner joined its cluster.
 	node, admitted uint64
-	formerOwners   []uint64 // the hashes of the database's earlier owners, oldest first
+	formerOwners   []uint64 // the hashes of the database's earlier owners and origins
 }
 
 func hashName(name string) uint64 { return statemachine.HashBytes(0, []byte(name)) }
@@ -61,6 +61,10 @@ func (m *Machine) loadAncestry(cluster string) error {
 	}
 	if m.at.owner != "" && !m.OwnsPosition() {
 		owners = append(slices.Clone(owners), hashName(m.at.owner))
+		if stored != nil && stored.origin != 0 && stored.origin != hashName(cluster) &&
+			!slices.Contains(owners, stored.origin) {
+			owners = append(owners, stored.origin)
+		}
 	}
 	m.ancestry = ancestry{
 		node: id.Node, admitted: id.Admitted,
@@ -68,7 +72,6 @@ func (m *Machine) loadAncestry(cluster string) error {
 	}
 	if !id.Origin.IsZero() {
 		m.ancestry.origin = hashName(id.Origin.Cluster)
-		m.ancestry.originIndex = uint64(id.Origin.Index)
 	}
 	return nil
 }
@@ -78,8 +81,8 @@ func (m *Machine) loadAncestry(cluster string) error {
 func (m *Machine) precedesPosition(cluster string, id storage.Identity) bool {
 	stored := m.at.history
 	wasOwner := slices.Contains(stored.formerOwners, hashName(m.owner))
-	// A directory that joined the origin after originIndex may be newer than the database.
-	wasRestored := stored.origin == hashName(cluster) && id.Admitted <= stored.originIndex
+	wasRestored := stored.origin == hashName(cluster) ||
+		slices.Contains(stored.formerOwners, hashName(cluster))
 	wasReplaced := strings.HasPrefix(m.at.owner, cluster+"/") && stored.node == id.Node &&
 		id.Admitted < stored.admitted
 	return wasOwner || wasRestored || wasReplaced
@@ -91,7 +94,6 @@ func (h *history) encode() []byte {
 	b = binary.AppendUvarint(b, h.last.logTime)
 	b = binary.LittleEndian.AppendUint32(b, h.last.checksum)
 	b = binary.LittleEndian.AppendUint64(b, h.origin)
-	b = binary.AppendUvarint(b, h.originIndex)
 	b = binary.AppendUvarint(b, h.node)
 	b = binary.AppendUvarint(b, h.admitted)
 	for _, owner := range h.formerOwners {
@@ -105,7 +107,6 @@ func decodeHistory(b []byte) (*history, error) {
 	h := &history{results: d.Uint64()}
 	h.last = commandID{d.Uvarint(), d.Uvarint(), d.Uint32()}
 	h.origin = d.Uint64()
-	h.originIndex = d.Uvarint()
 	h.node = d.Uvarint()
 	h.admitted = d.Uvarint()
 	for d.Err() == nil && d.Len() > 0 {

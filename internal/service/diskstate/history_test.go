@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -95,7 +96,7 @@ func TestCheckLogRefusesFormerOwners(t *testing.T) {
 // Release 0.14 keeps the history among the replies, and appends later replies to it.
 func TestHistoryIsHarmlessAsReply(t *testing.T) {
 	written := position{"cluster/one", 7, record{7, 5, []byte("a")}.appendTo(nil), &history{
-		1, commandID{2, 3, 4}, ancestry{5, 6, 7, 8, []uint64{9, 10}},
+		1, commandID{2, 3, 4}, ancestry{5, 7, 8, []uint64{9, 10}},
 	}}
 	if p, err := decodePosition(written.encode()); err != nil || !reflect.DeepEqual(p, written) {
 		t.Errorf("%+v is decoded as %+v: %v", written, p, err)
@@ -113,6 +114,41 @@ func TestHistoryIsHarmlessAsReply(t *testing.T) {
 		all.add(p.replies)
 		if err != nil || p.history != nil || !all.cover(5, next) || string(all[next].reply) != "b" {
 			t.Errorf("after op %d, the position is %+v: %v", next, p, err)
+		}
+	}
+}
+
+// Cluster a was restored as b into a new database, and b was recovered as c.
+func TestEveryOriginPrecedesThePosition(t *testing.T) {
+	m := (&program{}).start(t, disk.NewMem(1).Dir(), "new")
+	m.at = position{owner: "b/one", history: &history{ancestry: ancestry{origin: hashName("a")}}}
+	if err := m.loadAncestry("c"); err != nil {
+		t.Fatal(err)
+	}
+	m.at = position{owner: "c/two", history: &history{ancestry: m.ancestry}}
+	m.at.history.origin = hashName("b")
+	for cluster, want := range map[string]bool{"a": true, "b": true, "d": false} {
+		if m.precedesPosition(cluster, storage.Identity{Admitted: 1000}) != want {
+			t.Errorf("a directory of cluster %s: want %t", cluster, want)
+		}
+	}
+}
+
+func TestReplacementIsNeverAnOlderDirectory(t *testing.T) {
+	for _, c := range []struct {
+		admitted, op uint64
+		want         error
+	}{{7, 0, nil}, {7, 1, ErrOtherHistory}, {0, 0, ErrOtherHistory}} {
+		m := &Machine{owner: "a/new", isSuperseded: true, ancestry: ancestry{admitted: c.admitted}}
+		m.at = position{owner: "b/one", op: 5}
+		err := m.CheckLog("", func(dry statemachine.Machine) error {
+			if c.op > 0 {
+				dry.Apply(&statemachine.Context{Op: c.op}, nil)
+			}
+			return nil
+		})
+		if !errors.Is(err, c.want) {
+			t.Errorf("admitted at %d, with %d commands: %v", c.admitted, c.op, err)
 		}
 	}
 }
