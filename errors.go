@@ -40,8 +40,8 @@ var (
 	// changed. See [WriteWhen].
 	ErrNotReady = client.ErrNotReady
 
-	// ErrRefused matches every error that an operation itself returned. Nothing was changed, and a
-	// retry of the same request returns the same error.
+	// ErrRefused matches every error that an operation itself returned. A retry of the same
+	// request returns the same error. The node undoes nothing: see [Write].
 	ErrRefused = client.ErrRefused
 
 	// ErrNotApplied means that the call had no effect, and never will. It is safe to retry, but if

@@ -68,7 +68,9 @@ type Caller interface {
 // its input, but not on the clock, random numbers, the iteration order of a Go map or any I/O.
 //
 // If do returns an error, it must have left the state unchanged, and the caller receives the error:
-// see [Error]. If do panics, its changes are rolled back, and the caller receives [ErrPanicked].
+// see [Error]. A node does not undo a change that precedes an error. The command dev and package
+// drystonetest report that mistake. If do panics, its changes are rolled back, and the caller
+// receives [ErrPanicked].
 func Write[S, In, Out any](
 	a *App[S], name string, do func(*S, *Context, In) (Out, error),
 ) *Operation[In, Out] {

@@ -31,6 +31,7 @@ func (a *App[S]) Main() {
 	instance := app.NewInstance()
 	program := cli.App{
 		Name: app.Name, Long: app.Help, API: describe(instance), Machine: instance.NewMachine,
+		EnableDevChecks: instance.CheckRefusals,
 		Work: func(ctx context.Context, s *server.Server) error {
 			n, err := newNode(s)
 			if err != nil {

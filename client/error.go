@@ -41,7 +41,7 @@ var (
 	// waits for a job and none arrives. Nothing was changed.
 	ErrNotReady = errors.New("timed out waiting for the operation to become ready")
 	// ErrRefused means that an application's operation rejected the request by returning an error,
-	// whose reason is in the Error. Nothing was changed, and a retry gets the same error.
+	// whose reason is in the Error. A retry gets the same error.
 	ErrRefused = errors.New("the application rejected the request")
 	// ErrNoLeader means that a majority of the nodes is unreachable, or an election is in progress.
 	// Nothing was changed.

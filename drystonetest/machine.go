@@ -19,7 +19,8 @@ import (
 // Machine is one copy of an application's state, without a cluster, and with a fake clock that only
 // the test advances. It implements [drystone.Caller], and is safe for concurrent use. Unlike on a
 // node, a call that would block fails at once with [drystone.ErrNotReady], a panic reaches the
-// test, and workers ([drystone.App.Go]) do not run.
+// test, and workers ([drystone.App.Go]) do not run. A write that changes the state and then
+// returns an error panics, with the names of the operation and the field.
 type Machine[S any] struct {
 	mu   sync.Mutex
 	app  *application.App
@@ -32,7 +33,9 @@ type Machine[S any] struct {
 // clock shows [Began].
 func NewMachine[S any](app *drystone.App[S]) *Machine[S] {
 	all := underTest(app)
-	return &Machine[S]{app: all, now: begun(all), at: beginning(), last: beginning()}
+	now := begun(all)
+	now.CheckRefusals()
+	return &Machine[S]{app: all, now: now, at: beginning(), last: beginning()}
 }
 
 // State returns the state itself, not a copy. Access it only between calls.

@@ -202,7 +202,7 @@ func TestOperationHelp(t *testing.T) {
 	for line, want := range map[string][]string{
 		"--help":      {"take ", "Takes jobs away\n"},
 		"take --help": {"Takes jobs away.\n\nChange the state; takes count", "how many jobs"},
-		"no-job":      {"No job\n  Nothing was changed. Add one.\n"},
+		"no-job":      {"No job\n  Add one.\n"},
 	} {
 		var out bytes.Buffer
 		Run(app, strings.Fields(line), nil, &out, &out)

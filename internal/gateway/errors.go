@@ -57,16 +57,21 @@ func (e *Error) Advise(next string) *Error {
 // refusalError converts an error from a service's state machine to an Error. A write that the
 // service refused is in the log, but its outcome is reported as not_applied, because callers would
 // take "applied" to mean success.
-func refusalError(r *operation.Refusal, read bool) *Error {
+func refusalError(r *operation.Refusal) *Error {
 	next := cmp.Or(r.Next, serviceError("").Next)
 	if row := serviceErrors.find(api.Code(r.Code)); row != nil && !r.Own {
 		next = cmp.Or(r.Next, row.Next)
 	}
-	if !r.Own || !read { // omit "Nothing was changed" if the service itself refused a read
+	outcome := NotApplied
+	switch {
+	case r.Own: // only the service's own code knows whether it has changed something
+	case api.Code(r.Code) == codeChangedAndRefused:
+		outcome = Applied
+	default:
 		next = "Nothing was changed. " + next
 	}
 	return &Error{
 		Code: api.Code(r.Code), Status: r.Status, Title: r.Title, Detail: cmp.Or(r.Detail, r.Title+"."),
-		Outcome: NotApplied, RetrySafe: true, Next: next, Refused: r.Own,
+		Outcome: outcome, RetrySafe: outcome == NotApplied, Next: next, Refused: r.Own,
 	}
 }

@@ -25,7 +25,7 @@ func (c *Call) SetInput(input []byte) *Error {
 	}
 	var refuser interface{ Refusal() *operation.Refusal }
 	if errors.As(err, &refuser) { // the JSON is valid, but the service cannot store its value
-		return refusalError(refuser.Refusal(), op.Read)
+		return refusalError(refuser.Refusal())
 	}
 	if unknown := new(jsonvalue.UnknownField); errors.As(err, &unknown) {
 		if e := c.gateway.InNewerRelease(op.Name, unknown.Name); e != nil {
@@ -101,7 +101,7 @@ func (c *Call) formatResult() *Error {
 	}
 	result, refused := c.Operation.FormatResult(c.Result.Reply)
 	if refused != nil {
-		return refusalError(refused, c.Operation.Read)
+		return refusalError(refused)
 	}
 	c.Result.JSON = result
 	return nil
@@ -119,5 +119,5 @@ func (a *Application) FormatStored(r api.Result) (result []byte, refused *Error,
 	if refusal == nil {
 		return result, nil, json.Valid(result)
 	}
-	return nil, refusalError(refusal, false), refusal.Code != string(CodeInternal)
+	return nil, refusalError(refusal), refusal.Code != string(CodeInternal)
 }

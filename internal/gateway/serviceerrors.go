@@ -6,10 +6,16 @@ import "github.com/drystone-store/drystone/internal/core/api"
 const (
 	codeRefused  api.Code = "refused"
 	CodeNotReady api.Code = "not_ready"
+
+	codeChangedAndRefused api.Code = "changed_and_refused"
 )
 
-const finalRefusal = "Nothing was changed. The result is final: a retry with the same " +
-	"idempotency key gets the same error."
+const finalError = "The result is final: a retry with the same idempotency key gets the same error."
+
+// finalRefusal is the effect of an error that an operation has returned. A node does not check that
+// the operation has left the state unchanged, so it must not claim that.
+const finalRefusal = "The node does not undo what the operation changed before it returned the " +
+	"error. " + finalError
 
 const adviceOnRefusal = "Fix the cause that the error describes, or abandon the request."
 
@@ -26,8 +32,15 @@ var serviceErrors = Table{{
 	Title: "Operation panicked",
 	Cause: "The service has a bug: the operation panicked, or its result cannot be encoded as " +
 		"JSON. The log of each node has the stack trace.",
-	Effect: finalRefusal,
+	Effect: "Nothing was changed. " + finalError,
 	Next:   "Fix the operation or its result type, and deploy the new release to all nodes.",
+}, {
+	Code: codeChangedAndRefused, Statuses: []int{500}, Outcomes: []Outcome{Applied},
+	Title: "Operation changed the state and returned an error",
+	Cause: "The service has a bug: a write changed the state, and then returned an error. Only the " +
+		"nodes of `dev` check for this. Other nodes return the operation's own error.",
+	Effect: "The change is kept.",
+	Next:   "Fix the operation, so that it checks first and then changes the state.",
 }, {
 	Code: api.CodeNeedsUpgrade, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Operation not supported by all nodes",

@@ -32,7 +32,7 @@ func (c *Call) checkVersion(ctx context.Context) *Error {
 		return r.Reply
 	})
 	if failed == nil && refused != nil {
-		return refusalError(refused, false)
+		return refusalError(refused)
 	}
 	return failed
 }
@@ -153,7 +153,7 @@ func (g *Gateway) InNewerRelease(name, field string) *Error {
 		return g.query(context.Background(), probeTimeout, query, stale).Reply
 	}
 	if refused := check(name, field, ask); refused != nil {
-		return refusalError(refused, false)
+		return refusalError(refused)
 	}
 	return nil
 }

@@ -247,7 +247,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 	switch {
 	case a.Result.Code == api.CodeNeedsUpgrade && refused != nil:
 		c.submitted = false
-		c.Fail(refusalError(refused, false))
+		c.Fail(refusalError(refused))
 	case a.Result.Outcome == api.NotApplied && a.ID == (node.WriteID{}):
 		c.submitted = false
 		c.Fail(c.waitError(ctx, a.Result.Code))

@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 		"killed-in-batch": killInBatch,
 		"fills-heap":      fillHeap,
 		"floods":          flood,
+		"miscounts":       miscount,
 		"votes": func() { // a file in its directory says which release it is
 			if _, err := os.Stat("old"); err == nil {
 				release(1).Main()
@@ -176,5 +177,40 @@ func TestMainRestartWithOldRelease(t *testing.T) {
 	output, _ = run("dev", "kill", "leader")
 	if !strings.Contains(string(output), "the cluster has no leader") {
 		t.Errorf("with one node of three: %s", output)
+	}
+}
+
+// miscount is a program whose write changes the state before it checks its input.
+func miscount() {
+	type counter struct{ Total int }
+	app := drystone.New[counter]("miscounts")
+	drystone.Write(app, "add", func(c *counter, _ *drystone.Context, n int) (int, error) {
+		c.Total += n
+		if c.Total > 10 {
+			return 0, errors.New("too many")
+		}
+		return c.Total, nil
+	})
+	app.Main()
+}
+
+func TestDevReportsAChangeBeforeAnError(t *testing.T) {
+	miscounts, err := exec.LookPath("miscounts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	proc.StartDev(t, miscounts, dir, "--base-port", strconv.Itoa(proc.FreeBase(t, 3)))
+	for _, c := range []struct{ input, want string }{
+		{"11", "add has changed the field .Total"}, {"0", "too many"},
+	} {
+		add := exec.CommandContext(t.Context(), miscounts, "add", c.input)
+		add.Args[0], add.Dir = "miscounts", dir
+		output, err := add.CombinedOutput()
+		t.Logf("%s", output)
+		if err == nil || !strings.Contains(string(output), c.want) ||
+			strings.Contains(string(output), "Nothing was changed") {
+			t.Errorf("add %s: %v, want an error with %q", c.input, err, c.want)
+		}
 	}
 }

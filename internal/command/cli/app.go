@@ -27,6 +27,8 @@ type App struct {
 	Example string // example commands for --help, indented, one per line
 
 	Machine func(*slog.Logger) statemachine.Machine
+	// EnableDevChecks, if not nil, is called before Machine in a node of a dev cluster.
+	EnableDevChecks func()
 	// API describes the application to the gateway. Each of its Operations also becomes a command.
 	API    gateway.Application
 	Routes server.Routes

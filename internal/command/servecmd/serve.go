@@ -214,6 +214,9 @@ func (s *running) config() server.Config {
 	c.Profiles = true
 	if s.dev != "" {
 		c.Process = s.app.DevProgram().ProcessFunc(s.dev)
+		if s.app.EnableDevChecks != nil {
+			s.app.EnableDevChecks()
+		}
 	}
 	return c
 }

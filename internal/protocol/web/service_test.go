@@ -70,6 +70,8 @@ var callScenes = []scene{
 		return callOperation(f, lost, `"jobs"`, "1s")
 	}},
 	{"application_refused_plainly", fine, ends("refused", 409, "There are none.")},
+	{"changed_and_refused", fine,
+		ends("changed_and_refused", 500, "take has changed the field .Jobs.")},
 	{"application_panicked", fine, ends("panicked", 500, "take panicked, and nothing was changed.")},
 	{"application_needs_upgrade", fine, func(f *apitest.Server) apitest.Reply {
 		later := take
@@ -202,7 +204,7 @@ func TestOwnCodes(t *testing.T) {
 	addOperation(f, take)
 	a := f.Call("GET", "/errors/too_few", nil)
 	for _, want := range []string{
-		"## too_few", "defined by this service. Status chosen by the service", "Nothing was changed",
+		"## too_few", "defined by this service. Status chosen by the service", "does not undo",
 	} {
 		if !strings.Contains(a.Body, want) {
 			t.Errorf("%s does not say %q", a.Body, want)

@@ -30,6 +30,8 @@ type Instance struct {
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
 	replay replayVerdict
+
+	refusals *refusalCheck // nil unless CheckRefusals was called
 }
 
 // NewInstance returns an instance for one node. It panics if the state's type cannot be saved in a
@@ -70,7 +72,7 @@ func (i *Instance) Operations() (all []*operation.Description) {
 			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil, Frees: o.Frees,
 			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
 			Names: func([]byte) []string { return []string{o.Name} },
-			Admit: i.admitFunc(o), FormatResult: FormatResult,
+			Admit: i.admitFunc(o), FormatResult: i.formatResultFunc(o),
 
 			ParseInput: func(json []byte) ([]byte, error) { return i.App.parseInput(o, json) },
 		})

@@ -158,9 +158,12 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 	if err != nil {
 		return refusalReply(refuseUndecodable(err))
 	}
+	before := m.copyBeforeWrite(o)
 	out, refused := o.Do(m.state, m.context(ctx), in)
 	if refused != nil {
-		return refusalReply(refused)
+		reply := refusalReply(refused)
+		m.checkRefusal(o, before, reply)
+		return reply
 	}
 	result, err := jsonvalue.Write(out)
 	if err == nil && (o.Read || ctx.Rules().ExactEncoding) {
@@ -296,11 +299,14 @@ func (m *Machine) Hash() uint64 {
 func (m *Machine) State() any { return m.state }
 
 // Differ reports whether the state differs from that of another machine of the same application,
-// and where, as in ".Jobs[3].Due". If package exact cannot handle the state, it compares the
-// application's own hashes, and the path is empty.
+// and where, as in ".Jobs[3].Due". If package exact cannot handle the state, it compares what the
+// application's own snapshots restore, and then its own hashes, for which the path is empty.
 func (m *Machine) Differ(other *Machine) (path string, differ bool) {
 	if m.app.stateErr == nil {
 		return m.app.stateType.Differ(m.state, other.state)
+	}
+	if path, differ := m.app.differBySnapshots(m.state, other.state); differ {
+		return path, true
 	}
 	hash := m.app.Hash
 	return "", hash != nil && hash(m.state) != hash(other.state)

@@ -222,6 +222,9 @@ func (m *Map[K, V]) Rebuild(change func(unsafe.Pointer)) {
 // Differ says where it differs from another.
 func (m *Map[K, V]) Differ(met *Pairs, other any) (path string, yes bool) {
 	o := other.(*Map[K, V])
+	if m.rows == o.rows { // one is a copy of the other, and neither has changed since
+		return "", false
+	}
 	row, key := mustType[V](), mustKey[K]()
 	theirs, stop := iter.Pull2(o.All())
 	defer stop()
