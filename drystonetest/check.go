@@ -17,10 +17,17 @@ import (
 //   - all copies reach the same state and return the same results;
 //   - reads, and writes that return an error, do not change the state;
 //   - later writes do not change an earlier snapshot;
+//   - a call has the same effect when it is repeated later on the same state, which it has not if
+//     it uses a package variable;
+//   - the state has no time in the machine's time zone;
 //   - each invariant returns nil after every change.
 //
 // It then runs the application in simulated clusters, with crashes, network partitions and disk
 // failures. As in a new cluster, all upgrades have run; [Upgrade] tests the time before them.
+//
+// Unless the test is parallel, Check also sets time.Local to another zone while one of the copies
+// executes a call. If only [drystone.App.Snapshot] can save the state, Check compares the states
+// that its snapshots restore.
 //
 // The test fails at the first violation, with the operation and the field. It also fails if a write
 // never succeeds, because that write is then untested: give it valid inputs with [Inputs].
@@ -36,16 +43,20 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 		path     string
 		elements int
 	}
+	maySetZone := !isParallel(t)
 	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()
 		h := newRun(t, all, r, seen)
 		h.holds = allHold(invariants)
+		h.maySetZone = maySetZone
 		h.upgrade()
 		h.steps(r.IntN(stepsMost))
 		if path, elements := h.now.LargestPlain(); elements > largest.elements {
 			largest.path, largest.elements = path, elements
 		}
 		h.fallDueTogether()
+		h.report(h.findLocalTime())
+		h.report(h.repeatSteps())
 	})
 	if largest.elements >= growingElements && all.Freeze == nil {
 		t.Logf("%s has grown to %d elements in a plain Go map or slice. If it can reach many "+

@@ -18,6 +18,15 @@ import (
 // tries is how often something is repeated that may come out differently each time.
 const tries = 40
 
+const (
+	adviceOnRandomness = "It probably depends on random numbers, the iteration order of a Go map " +
+		"or the address of a value. Use Context.Rand, sort the keys, and print values, not pointers."
+	adviceOnClock = "It reads the system clock: use Context.LogTime for deadlines, and Context.Now " +
+		"for timestamps."
+	adviceOnZone = "It uses the node's time zone: call UTC on the result of time.Unix, and do not " +
+		"use time.Local."
+)
+
 // saved is the state in a snapshot that was taken now, and is written only later.
 func (h *run) saved() func() []byte {
 	frozen := h.now.Snapshot()
@@ -63,19 +72,21 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 		return culprit() + " panics: " + panicked
 	}
 	if field, differ := h.restored(later()).Differ(h.restored(before)); differ {
+		if h.app.Freeze != nil {
+			return fmt.Sprintf("%s changes the field %s in place, which also changes an earlier "+
+				"snapshot. The view that App.Snapshot returns must not share data with the state that a "+
+				"later write modifies: copy that data, or replace it instead of modifying it.",
+				culprit(), field)
+		}
 		return fmt.Sprintf("%s changes the field %s in place, which also changes an earlier "+
 			"snapshot. Values in a drystone.Map are shared with snapshots: copy the value, change the "+
 			"copy, and store it with Set.", culprit(), field)
 	}
 	refused := isRefusal(reply) && !reads
-	if field, differ := h.now.Differ(other); differ && (reads || refused) &&
-		!h.isTimer(what, before, do) {
-		if refused {
-			return fmt.Sprintf("%s returns an error, but has changed the field %s. An operation "+
-				"that returns an error must leave the state unchanged.", what, field)
+	if reads || refused {
+		if field, differ := h.now.Differ(other); differ && !h.isTimer(what, before, do) {
+			return describeForbiddenChange(what, field, refused)
 		}
-		return fmt.Sprintf("%s changes the field %s. Only a write may change the state: declare the "+
-			"operation with drystone.Write.", what, field)
 	}
 	if h.told != nil {
 		finding := h.told.same(what, h.reading, reply, h.saved(), do)
@@ -90,7 +101,22 @@ func (h *run) compare(what string, reads bool, do func(*application.Machine) []b
 		return fmt.Sprintf("%s is not deterministic: %s. %s", culprit(), how,
 			h.cause(before, do))
 	}
+	step := pastStep{what: what, at: h.at, before: before, do: do, reply: reply, after: other}
+	if how := h.differsElsewhere(step); how != "" {
+		return fmt.Sprintf("%s is not deterministic: %s", culprit(), how)
+	}
+	h.past = append(h.past, step)
 	return ""
+}
+
+// describeForbiddenChange returns the finding for a read or a refused write that changes a field.
+func describeForbiddenChange(what, field string, refused bool) string {
+	if refused {
+		return fmt.Sprintf("%s returns an error, but has changed the field %s. An operation "+
+			"that returns an error must leave the state unchanged.", what, field)
+	}
+	return fmt.Sprintf("%s changes the field %s. Only a write may change the state: declare the "+
+		"operation with drystone.Write.", what, field)
 }
 
 // isTimer says whether it is the timer that does something wrong: it runs after each write, and
@@ -101,7 +127,7 @@ func (h *run) isTimer(what string, before []byte, do func(*application.Machine) 
 	}
 	app := *h.app
 	app.Timer = func(any, application.Context) time.Duration { return 0 }
-	alone := &run{t: h.t, app: &app, untimed: true}
+	alone := &run{t: h.t, app: &app, untimed: true, maySetZone: h.maySetZone}
 	for range tries {
 		alone.now = alone.restored(before)
 		if alone.compare(what, false, do) != "" {
@@ -118,13 +144,19 @@ func (h *run) differs(
 ) string {
 	var again []byte
 	synctest.Test(h.t, func(*testing.T) { again, _ = h.guarded(other, do) })
-	if field, differ := h.now.Differ(other); differ {
+	return difference(h.now, other, reply, again)
+}
+
+// difference describes how two copies, or their replies to a call, differ. It returns "" if they
+// are equal.
+func difference(one, other *application.Machine, reply, again []byte) string {
+	if field, differ := one.Differ(other); differ {
 		return "the field " + field + " differs between two nodes"
 	}
 	if !bytes.Equal(reply, again) {
 		return fmt.Sprintf("it returns %s on one node and %s on another", shown(reply), shown(again))
 	}
-	if h.now.Due() != other.Due() {
+	if one.Due() != other.Due() {
 		return "the timer returns different durations on two nodes"
 	}
 	return ""
@@ -158,16 +190,14 @@ func (h *run) cause(before []byte, do func(*application.Machine) []byte) string 
 		var reply []byte
 		synctest.Test(h.t, func(*testing.T) { reply, _ = h.guarded(h.now, do) })
 		if h.differs(h.restored(before), reply, do) != "" {
-			return "It probably depends on random numbers, the iteration order of a Go map or the " +
-				"address of a value. Use Context.Rand, sort the keys, and print values, not pointers."
+			return adviceOnRandomness
 		}
 	}
 	for range tries {
 		h.now = h.restored(before)
 		reply, _ := h.guarded(h.now, do)
 		if h.differs(h.restored(before), reply, do) != "" {
-			return "It reads the system clock: use Context.LogTime for deadlines, and Context.Now for " +
-				"timestamps."
+			return adviceOnClock
 		}
 	}
 	return "It probably modifies data through an alias: a pointer into a struct or a slice, a slice " +

@@ -39,6 +39,9 @@ type run struct {
 	untimed bool     // the application's timer was replaced with one that does nothing
 	frozen  bool     // no time passes between the steps
 	reading bool     // that step is about a read
+
+	maySetZone bool       // no other test is running, so time.Local may be changed
+	past       []pastStep // for repeatSteps
 }
 
 // beginning is where each history begins, in a cluster of one node.

@@ -2,6 +2,8 @@ package drystonetest
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,5 +43,33 @@ func TestMachine(t *testing.T) {
 	if m.Read(ctx, "add", "a", nil) == nil || m.Write(ctx, "ad", "a", nil) == nil ||
 		m.Write(ctx, "add", 5, nil) == nil || m.State().Added != 1 {
 		t.Error("a wrong call is done")
+	}
+}
+
+func TestMachinePanicsAtAChangeBeforeAnError(t *testing.T) {
+	app := drystone.New[board]("board")
+	drystone.Write(app, "spoil", func(b *board, _ *drystone.Context, player string) (int, error) {
+		row, _ := b.Rows.Get(player)
+		row[0]++
+		return 0, errors.New("no")
+	})
+	inPlace := NewMachine(app)
+	inPlace.State().Rows.Set("a", []int{0})
+	withInterfaces := NewMachine(newNotebook(false, func(n *notebook, key string) error {
+		return errors.Join(n.note(key), errors.New("no"))
+	}))
+	for _, c := range []struct {
+		machine          drystone.Caller
+		operation, field string
+	}{{inPlace, "spoil", ".Rows["}, {withInterfaces, "note", ".Total"}} {
+		t.Run(c.operation, func(t *testing.T) {
+			defer func() {
+				want := c.operation + " has changed the field " + c.field
+				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
+					t.Errorf("the panic is %q, want %q", got, want)
+				}
+			}()
+			_ = c.machine.Write(t.Context(), c.operation, "a", nil)
+		})
 	}
 }
