@@ -53,6 +53,9 @@ func brokenString(v reflect.Value) (s string) {
 	case reflect.Pointer, reflect.Interface:
 		look(v.Elem())
 	case reflect.Slice, reflect.Array, reflect.Map:
+		if v.Kind() == reflect.Slice && v.Type().Elem() == reflect.TypeFor[byte]() {
+			return "" // binary data has no strings, and may be large
+		}
 		for key, value := range v.Seq2() {
 			look(key)
 			look(value)

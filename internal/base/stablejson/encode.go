@@ -50,7 +50,11 @@ func (e *encoder) encode(v reflect.Value, quoted bool) error {
 		e.text = append(e.text, "null"...)
 		return nil
 	}
-	info := infoOf(v.Type())
+	return e.encodeAs(v, infoOf(v.Type()), quoted)
+}
+
+// encodeAs is encode for a caller that has the typeInfo of v.
+func (e *encoder) encodeAs(v reflect.Value, info *typeInfo, quoted bool) error {
 	switch {
 	case info.pointerMarshalsJSON && v.CanAddr():
 		return e.callMarshalJSON(v.Addr(), v.Type())
@@ -65,7 +69,7 @@ func (e *encoder) encode(v reflect.Value, quoted bool) error {
 	case reflect.Interface:
 		return e.encode(v.Elem(), quoted)
 	case reflect.Struct:
-		return e.encodeStruct(v, info.fields)
+		return e.encodeStruct(v, info)
 	case reflect.Array:
 		return e.encodeList(v)
 	case reflect.Pointer, reflect.Map, reflect.Slice:
@@ -75,8 +79,8 @@ func (e *encoder) encode(v reflect.Value, quoted bool) error {
 }
 
 func (e *encoder) callMarshalJSON(v reflect.Value, t reflect.Type) error {
-	m, ok := reflect.TypeAssert[json.Marshaler](v)
-	if !ok || isNilPointer(v) {
+	m, ok := marshalerOf[json.Marshaler](v)
+	if !ok {
 		e.text = append(e.text, "null"...)
 		return nil
 	}
@@ -99,8 +103,8 @@ func (e *encoder) callMarshalJSON(v reflect.Value, t reflect.Type) error {
 }
 
 func (e *encoder) callMarshalText(v reflect.Value, t reflect.Type) error {
-	m, ok := reflect.TypeAssert[encoding.TextMarshaler](v)
-	if !ok || isNilPointer(v) {
+	m, ok := marshalerOf[encoding.TextMarshaler](v)
+	if !ok {
 		e.text = append(e.text, "null"...)
 		return nil
 	}
@@ -112,24 +116,33 @@ func (e *encoder) callMarshalText(v reflect.Value, t reflect.Type) error {
 	return nil
 }
 
+// marshalerOf returns v as an M, unless v is nil. It checks for nil first, because an assertion
+// panics for an unexported embedded pointer.
+func marshalerOf[M any](v reflect.Value) (m M, ok bool) {
+	if isNilPointer(v) {
+		return m, false
+	}
+	return reflect.TypeAssert[M](v)
+}
+
 func methodError(method string, t reflect.Type, err error) error {
 	return fmt.Errorf("json: error calling %s for type %s: %w", method, TypeName(t), err)
 }
 
 func isNilPointer(v reflect.Value) bool { return v.Kind() == reflect.Pointer && v.IsNil() }
 
-func (e *encoder) encodeStruct(v reflect.Value, fields []field) error {
+func (e *encoder) encodeStruct(v reflect.Value, info *typeInfo) error {
 	e.text = append(e.text, '{')
 	first := true
-	for i := range fields {
-		f := &fields[i]
+	for i, fieldInfo := range info.fieldInfos() {
+		f := &info.fields[i]
 		value, err := v.FieldByIndexErr(f.index)
 		if err != nil || f.omits(value) { // the error means that an embedded pointer is nil
 			continue
 		}
 		e.appendName(f.name, first)
 		first = false
-		if err := e.encode(value, f.quoted); err != nil {
+		if err := e.encodeAs(value, fieldInfo, f.quoted); err != nil {
 			return err
 		}
 	}
@@ -184,11 +197,12 @@ func (e *encoder) encodeReference(v reflect.Value, quoted bool) error {
 
 func (e *encoder) encodeList(v reflect.Value) error {
 	e.text = append(e.text, '[')
+	info := infoOf(v.Type().Elem())
 	for i := range v.Len() {
 		if i > 0 {
 			e.text = append(e.text, ',')
 		}
-		if err := e.encode(v.Index(i), false); err != nil {
+		if err := e.encodeAs(v.Index(i), info, false); err != nil {
 			return err
 		}
 	}

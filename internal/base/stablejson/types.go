@@ -14,6 +14,8 @@ type typeInfo struct {
 	marshalsText, pointerMarshalsText bool
 
 	fields []field // of a struct
+	// fieldInfos returns the typeInfo of each field. It is lazy, because a type may refer to itself.
+	fieldInfos func() []*typeInfo
 }
 
 var typeInfos sync.Map // from reflect.Type to *typeInfo
@@ -32,6 +34,12 @@ func infoOf(t reflect.Type) *typeInfo {
 	}
 	if t.Kind() == reflect.Struct {
 		info.fields = fieldsOf(t)
+		info.fieldInfos = sync.OnceValue(func() (infos []*typeInfo) {
+			for _, f := range info.fields {
+				infos = append(infos, infoOf(t.FieldByIndex(f.index).Type))
+			}
+			return infos
+		})
 	}
 	typeInfos.Store(t, info)
 	return info
