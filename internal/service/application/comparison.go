@@ -88,6 +88,10 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if !majority || own == 0 || own == commonest || m.instance.replay.differs() {
 		return nil
 	}
+	if m.isCheckingReplay(ctx.Members) {
+		m.instance.replay.differsAt.CompareAndSwap(0, c.At)
+		return nil
+	}
 	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
 		"the log: an operation is not deterministic, or this release changes an operation's behavior "+
 		"without checking Context.Version. After an upgrade, start this node with a release that "+
@@ -124,7 +128,8 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	case m.app.Hash == nil && m.app.Freeze == nil:
 		start := time.Now()
 		m.stateHash = &stateHash{at: ctx.Op, results: m.Results, state: m.app.stateType.Freeze(m.state)}
-		m.lastCopy = timedCopy{ended: time.Now(), took: time.Since(start)}
+		took := time.Since(start)
+		m.lastCopy = timedCopy{ended: time.Now(), took: took, total: m.lastCopy.total + took}
 		m.stateHash.took.Store(int64(m.lastCopy.took))
 	default:
 		c.Hash = m.Hash()

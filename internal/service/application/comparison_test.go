@@ -131,6 +131,21 @@ func TestComparisonWithNewHash(t *testing.T) {
 	}
 }
 
+// If every node stopped at its replay, no backup could be taken.
+func TestReplayedResultsThatDifferStopNoNode(t *testing.T) {
+	m, do, ctx := shopAt(api.ClusterVersion)
+	do("buy")
+	m.Apply(ctx, compareResults.command())
+	for _, node := range ctx.Members {
+		if err := m.compare(ctx, hashReport{node, ctx.Op, 7}.command()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if m.instance.replay.refuseCall() == nil {
+		t.Error("the node serves a state that differs")
+	}
+}
+
 // Nodes 1 to 3 vote, and 4 to 7 do not. The reports come from the nodes that are listed.
 func TestComparisonCountsOnlyVoters(t *testing.T) {
 	for _, c := range []struct {
@@ -146,6 +161,7 @@ func TestComparisonCountsOnlyVoters(t *testing.T) {
 		m, do, ctx := shopAt(c.version)
 		do("buy")
 		ctx.Members, ctx.Voters = []uint64{1, 2, 3, 4, 5, 6, 7}, []uint64{1, 2, 3}
+		m.replayed.hasEnded = true
 		m.Apply(ctx, compareResults.command())
 		var differs error
 		for _, node := range c.others {

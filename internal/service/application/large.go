@@ -23,18 +23,24 @@ const (
 	// hashPauseFactor, so that a node which is slower than its leader still takes part in each
 	// comparison.
 	copyPauseFactor = 10
+
+	// copyAllowance is how long a node may spend on copies before copyPauseFactor applies. Within it,
+	// a replay is checked against the very last comparison.
+	copyAllowance = 5 * time.Second
 )
 
 // timedCopy records when a copy of the state for a comparison ended, and how long it took.
 type timedCopy struct {
 	ended time.Time
 	took  time.Duration
+	total time.Duration // of this copy and all earlier ones
 }
 
 // isTooRecent reports whether the node should skip the next copy. Without that, a node that replays
 // its log would make a slow copy for every past comparison.
 func (c timedCopy) isTooRecent() bool {
-	return c.took >= slowCopyTime && time.Since(c.ended) < copyPauseFactor*c.took
+	return c.total >= copyAllowance && c.took >= slowCopyTime &&
+		time.Since(c.ended) < copyPauseFactor*c.took
 }
 
 // copyTime returns how long a copy of the state takes, as measured at the last checkpoint. Unless

@@ -23,6 +23,7 @@ func TestComparisonCopiesLargeStateRarely(t *testing.T) {
 			t.Fatal("a large state is not compared as a whole, or does not count as slow")
 		}
 		m.lastCopy.took = time.Second
+		m.lastCopy.total = copyAllowance
 		m.Apply(at, hashReport{}.command())
 		if m.stateHash != nil || m.comparedHash() != 0 {
 			t.Error("a large state was copied twice in a row")

@@ -44,6 +44,14 @@ func (m *Machine) recordMajority(hash uint64) {
 	}
 }
 
+// isCheckingReplay reports whether a comparison that this node fails is a verdict on its replay.
+// The node must then keep running: if all nodes stopped, no backup could be taken. That concerns a
+// large state, whose comparisons of results are judged at once.
+func (m *Machine) isCheckingReplay(members []uint64) bool {
+	return !m.replayed.hasEnded && m.stateHash == nil && m.app.Hash == nil && m.app.Freeze == nil &&
+		m.Members.sameVersion(members)
+}
+
 // checkReplay compares the replayed state with the recorded hash, unless it has already done so. It
 // blocks for one hash of the state, because no call may see the state before the verdict.
 func (m *Machine) checkReplay() {
