@@ -26,7 +26,8 @@ import (
 // failures. As in a new cluster, all upgrades have run; [Upgrade] tests the time before them.
 //
 // Unless the test is parallel, Check also sets time.Local to another zone while one of the copies
-// executes a call. If only [drystone.App.Snapshot] can save the state, Check compares the states
+// executes a call. It checks no zone if time.Local is time.UTC, so set that in the program, and not
+// only in its tests. If only [drystone.App.Snapshot] can save the state, Check compares the states
 // that its snapshots restore.
 //
 // The test fails at the first violation, with the operation and the field. It also fails if a write
@@ -43,7 +44,7 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 		path     string
 		elements int
 	}
-	maySetZone := !isParallel(t)
+	maySetZone := !isParallel(t) && !hasChosenUTC()
 	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()
 		h := newRun(t, all, r, seen)

@@ -3,6 +3,7 @@ package drystonetest
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,14 @@ const farFuture = 250 * 365 * 24 * time.Hour
 // otherZone is a zone that no machine has. At [Began], its day, hour and minute differ from UTC.
 var otherZone = time.FixedZone("other", -(11*60+20)*60)
 
+// swappingZone is held while time.Local is otherZone. Subtests may run concurrently without a call
+// of Parallel, and could otherwise leave that zone in place.
+var swappingZone sync.Mutex
+
+// hasChosenUTC reports whether the program has set time.Local to UTC, and so has the same zone on
+// every machine.
+func hasChosenUTC() bool { return time.Local == time.UTC }
+
 // repeat executes a step on a new copy of its state, and describes how the outcome differs from the
 // first one. It returns "" if they are equal.
 func (h *run) repeat(s pastStep, in environment) string {
@@ -46,6 +55,10 @@ func (h *run) repeat(s pastStep, in environment) string {
 	other := h.restored(s.before)
 	var reply []byte
 	var panicked string
+	if in.zone != nil {
+		swappingZone.Lock()
+		defer swappingZone.Unlock()
+	}
 	synctest.Test(h.t, func(*testing.T) {
 		time.Sleep(in.sinceYear2000)
 		if in.zone != nil {
@@ -112,6 +125,9 @@ func (h *run) repeatSteps() string {
 // findLocalTime returns a finding if the state has a time in the machine's zone, and otherwise "".
 // Unlike a change of the zone, it also works in a parallel test.
 func (h *run) findLocalTime() string {
+	if hasChosenUTC() {
+		return ""
+	}
 	if h.app.Freeze != nil {
 		return "" // the application's own decoder may choose that zone, as package gob does
 	}

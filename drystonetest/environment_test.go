@@ -155,3 +155,19 @@ func TestCheckPassesAStateWithInterfaces(t *testing.T) {
 		t.Error("Check has left another time zone")
 	}
 }
+
+func TestCheckPassesAProgramThatChoosesUTC(t *testing.T) {
+	slow.Long(t)
+	defer swapLocal(swapLocal(time.UTC))
+	type clock struct {
+		Zone *time.Location
+		Hour int
+	}
+	app := drystone.New[clock]("clock")
+	drystone.Write(app, "tick", func(c *clock, ctx *drystone.Context, _ drystone.None) (int, error) {
+		c.Zone = time.UTC
+		c.Hour = time.Unix(ctx.Now.Unix(), 0).Hour()
+		return c.Hour, nil
+	})
+	Check(t, app)
+}
