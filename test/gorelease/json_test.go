@@ -92,7 +92,8 @@ func TestResults(t *testing.T) {
 		at.In(time.FixedZone("", 25*3600)), at.AddDate(9000, 0, 0),
 		order{}, order{Text: special, Quoted: 5, Big: big.NewInt(7)}, order{Text: "\xff"},
 		struct {
-			A *int        `json:",string"`
+			A *int `json:",string"`
+			//lint:ignore SA5008 The option must have no effect on a slice.
 			B []int       `json:",string"`
 			C bool        `json:",string"`
 			D float64     `json:",string"`
