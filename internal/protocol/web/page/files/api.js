@@ -96,24 +96,27 @@ let dropsHeaders = false;
 /**
  * Lists a write's key and condition in its Content-Type. A node then refuses the write if a proxy
  * has removed one of them.
+ * @param {string} path
  * @param {Object<string,string>} headers
  */
-function announce(headers) {
+function announce(path, headers) {
   const names = ["Idempotency-Key", "If-Match", "If-None-Match"].filter((name) => headers[name]);
   if (names.length === 0) return headers;
   const type = headers["Content-Type"] || "text/plain";
   const list = names.join("+");
-  return { ...headers, "Content-Type": `${type}; drystone-requires=${list}`, ...requires(list) };
+  const announced = `${type}; drystone-requires=${list}`;
+  return { ...headers, "Content-Type": announced, ...requires(path, list) };
 }
 
 /**
  * Returns the header that has a list of required headers in case Content-Type is lost. Only the
  * page's own node gets it, because other members do not allow it in a cross-origin request.
+ * @param {string} path of the request; a lesson may give the URL of another member
  * @param {string} list
  * @returns {Object<string,string>}
  */
-function requires(list) {
-  const isOwnNode = endpoints.current === home;
+function requires(path, list) {
+  const isOwnNode = new URL(url(path)).origin === new URL(home).origin;
   return isOwnNode ? { "Drystone-Requires": list } : {};
 }
 
@@ -134,9 +137,9 @@ async function send(method, path, body, headers) {
       body: json ? JSON.stringify(body) : body,
       cache: "no-store",
       signal: AbortSignal.timeout(timeoutMs),
-      headers: announce({
+      headers: announce(path, {
         ...(json || isStatus ? { "Content-Type": "application/json" } : {}),
-        ...(isStatus ? requires("Content-Type") : {}),
+        ...(isStatus ? requires(path, "Content-Type") : {}),
         ...authorization(),
         ...headers,
       }),

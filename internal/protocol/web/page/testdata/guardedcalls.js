@@ -37,6 +37,8 @@ assert.equal(
   "text/plain; drystone-requires=Idempotency-Key+If-Match",
 );
 assert.equal(sent[0].headers["Drystone-Requires"], "Idempotency-Key+If-Match");
+await trace("POST", "http://other.test/v1/stacks/s/push", "a", { "Idempotency-Key": "k" });
+assert.equal(sent[0].headers["Drystone-Requires"], undefined);
 await trace("GET", "v1/status");
 assert.equal(sent[0].headers["Drystone-Requires"], "Content-Type");
 
