@@ -227,7 +227,7 @@ func newNode(s *server.Server) (n *Node, err error) {
 func describe(instance *application.Instance) gateway.Application {
 	return gateway.Application{
 		Name: instance.App.Name, Operations: instance.Operations(),
-		Settings:      []*op.Description{&application.HoldUpgrades},
+		Settings:      []*op.Description{&application.HoldUpgrades, instance.AcceptReplay()},
 		FormatCommand: application.OperationName, Status: instance.Status,
 		InNewerRelease: application.RefuseIfNewer,
 	}

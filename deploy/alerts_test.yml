@@ -132,6 +132,25 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'drystone_warning{instance="a",job="drystone",kind="states_differ"}', values: 1x60}
+    alert_rule_test:
+      - alertname: DrystoneStatesDiffer
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: drystone, kind: states_differ}
+            exp_annotations:
+              summary: "a may have lost writes: the states of the service differ"
+              runbook_url: docs/operate/monitoring.md#drystonestatesdiffer
+      - {alertname: DrystoneWarning, eval_time: 1h, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'drystone_warning{instance="a",job="drystone",kind="states_differ"}', values: 0x60}
+      - {series: 'drystone_warning{instance="a",job="drystone",kind="loop_mistake"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: DrystoneStatesDiffer, eval_time: 1h, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
       - {series: 'drystone_repairs_total{instance="a",job="drystone"}', values: 1x60}
       - {series: 'process_start_time_seconds{instance="a",job="drystone"}', values: 0x60}
     alert_rule_test:

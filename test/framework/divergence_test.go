@@ -112,14 +112,20 @@ func TestDivergenceAdviceRestoresChosenState(t *testing.T) {
 
 // newExpiringCluster returns nodes that have agreed on the ID "early". A replay gives "late".
 func newExpiringCluster(t *testing.T) *cluster {
+	return newExpiringClusterWith(t, 3, func(*drystone.App[ticket]) {})
+}
+
+func newExpiringClusterWith(t *testing.T, size int, adjust func(*drystone.App[ticket])) *cluster {
 	deadline := time.Now().Add(6 * time.Second)
-	c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
-		return newTickets(func() string {
+	c := newCluster(t, size, func(_ int, o drystone.Options) (*drystone.Node, error) {
+		app := newTickets(func() string {
 			if time.Now().After(deadline) {
 				return "late"
 			}
 			return "early"
-		}).Start(o)
+		})
+		adjust(app)
+		return app.Start(o)
 	})
 	c.drawTicket()
 	return c
@@ -203,6 +209,108 @@ func TestReplayDiffersAtAllNodes(t *testing.T) {
 		}
 		c.restoreFrom(0)
 		c.wantHealthy("after the restore")
+	})
+}
+
+func (c *cluster) acceptReplay(i int) error {
+	return c.node(i).Write(c.t.Context(), "settings/accept-replay", nil, nil)
+}
+
+// restartWithSnapshots restarts nodes so that each takes a snapshot of its replayed state.
+func (c *cluster) restartWithSnapshots(nodes ...int) {
+	for _, i := range nodes {
+		c.options[i].Flags = append(c.options[i].Flags, "--snapshot-entries=1")
+	}
+	c.restart(nodes...)
+	awaitComparisons()
+	for _, i := range nodes {
+		if c.status(i).SnapshotIndex == 0 {
+			c.t.Fatalf("node %d has no snapshot", i+1)
+		}
+	}
+}
+
+func TestReplayWarningLastsUntilAccepted(t *testing.T) {
+	ownHash := func(app *drystone.App[ticket]) {
+		app.Hash(func(s *ticket) uint64 { return uint64(len(s.ID)) })
+	}
+	for _, test := range []struct {
+		name      string
+		size      int
+		adjust    func(*drystone.App[ticket])
+		snapshots bool
+	}{
+		{"log", 3, func(*drystone.App[ticket]) {}, false},
+		{"snapshots", 3, func(*drystone.App[ticket]) {}, true},
+		{"single node", 1, func(*drystone.App[ticket]) {}, false},
+		{"App.Hash", 3, ownHash, false},
+		{"App.Hash and snapshots", 3, ownHash, true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				c := newExpiringClusterWith(t, test.size, test.adjust)
+				if test.snapshots {
+					c.restartWithSnapshots(c.all()...)
+				}
+				c.restart(c.all()...)
+				awaitComparisons()
+				for _, i := range c.all() {
+					c.wantReplayWarning(i, true)
+				}
+				if err := c.acceptReplay(0); err != nil {
+					t.Fatal(err)
+				}
+				awaitComparisons()
+				c.wantHealthy("after the acceptance")
+				awaitComparisons()
+				c.restart(c.all()...)
+				awaitComparisons()
+				c.wantHealthy("after the next restart")
+			})
+		})
+	}
+}
+
+func TestReplayIsNotAcceptedBesideCorrectNode(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newExpiringCluster(t)
+		c.restartWithSnapshots(1, 2)
+		c.restart(1, 2)
+		awaitComparisons()
+		for i, want := range []string{"does not differ", "may still have"} {
+			if err := c.acceptReplay(i); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("the acceptance at node %d returns %v", i+1, err)
+			}
+		}
+		c.wantReplayWarning(1, false)
+		if id := c.readTicket(0); id != "early" {
+			t.Errorf("the correct node has the ID %q", id)
+		}
+	})
+}
+
+// The accepted state is recorded, so a later replay that gives yet another state is noticed.
+func TestReplayDiffersAgainAfterAcceptance(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		id := "first"
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			own := id
+			return newTickets(func() string { return own }).Start(o)
+		})
+		c.drawTicket()
+		for _, id = range []string{"second", "third"} {
+			c.restart(c.all()...)
+			awaitComparisons()
+			if s := readStatus[api.Status](c.node(0)); !s.HasWarning(warning.StatesDiffer) {
+				t.Fatalf("the %s state has no warning", id)
+			}
+			if err := c.acceptReplay(0); err != nil {
+				t.Fatal(err)
+			}
+			awaitComparisons()
+			awaitComparisons()
+			c.wantHealthy("with the " + id + " state")
+		}
 	})
 }
 

@@ -113,6 +113,9 @@ effect, and only "drystone settings set" changes a setting.`,
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 	})
+	if g.App.IsService() {
+		c.AddCommand(newAcceptReplay(g))
+	}
 	return c
 }
 

@@ -29,6 +29,7 @@ type Rules struct {
 	CommandLists       bool // a request can be an api.CommandList
 	ExactEncoding      bool // services encode and hash their state in package exact's newer format
 	ComparesOnlyVoters bool // non-voters do not count when the states of replicas are compared
+	ReplayVerdicts     bool // a snapshot marks a state that contradicts a recorded comparison
 }
 
 // setVersion sets the cluster version, and chooses its rules.

@@ -36,10 +36,13 @@ func (i *Instance) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
 	wg.Go(func() { i.reportLoop(ctx, n) })
 	awaitCatchUp(ctx, n)
-	if i.replay.differs() {
-		i.probeLoop(ctx, n)
-	} else {
-		i.compareLoop(ctx, n)
+	// A snapshot from the leader, or an operator's acceptance, can change the verdict on the replay.
+	for ctx.Err() == nil {
+		if i.replay.differs() {
+			i.probeMembers(ctx, n)
+		} else {
+			i.compareLoop(ctx, n)
+		}
 	}
 	wg.Wait()
 }
@@ -110,12 +113,13 @@ func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 
 // compareLoop takes part in the periodic comparisons of the nodes' states: for each one, it appends
 // the hash of this node's state to the log. While the node is the leader, it also starts the
-// comparisons.
+// comparisons. A single node does so too, because its next replay is checked against them.
+// compareLoop returns when ctx is canceled, or the node's replay is known to differ.
 func (i *Instance) compareLoop(ctx context.Context, n Node) {
 	interval := i.App.CompareInterval
 	ticker, schedule := time.NewTicker(interval), comparisonSchedule{interval: interval}
 	defer ticker.Stop()
-	for {
+	for !i.replay.differs() {
 		select {
 		case <-ctx.Done():
 			return
@@ -131,7 +135,7 @@ func (i *Instance) compareLoop(ctx context.Context, n Node) {
 			submit(hashReport{status.NodeID, c.At, c.Hash})
 		}
 		schedule.observe(c, time.Now())
-		if status.LeaderID == status.NodeID && len(status.Members) > 1 {
+		if status.LeaderID == status.NodeID {
 			if start, isDue := schedule.next(c, len(status.Members), time.Now()); isDue {
 				submit(start)
 			}

@@ -19,6 +19,7 @@ const (
 	kindNewer                 // query: which members have this operation and input field?
 	kindStart                 // see releases.start; as a query, asks if the command is redundant
 	kindHold                  // followed by a bool, the new value of hold-upgrades
+	kindAccept                // see Machine.acceptReplay
 )
 
 // kindOf returns the kind of a command or query, or 0 if it is empty.
@@ -32,7 +33,7 @@ func kindOf(encoded []byte) byte {
 // isControl reports whether a command coordinates the nodes, rather than calling an operation.
 func isControl(command []byte) bool {
 	switch kindOf(command) {
-	case kindAnnounce, kindPanic, kindHash, kindStart, kindHold:
+	case kindAnnounce, kindPanic, kindHash, kindStart, kindHold, kindAccept:
 		return true
 	}
 	return false
@@ -52,6 +53,8 @@ func OperationName(command []byte) string {
 		return d.String()
 	case kindHold:
 		return HoldUpgrades.Name
+	case kindAccept:
+		return AcceptReplayName
 	}
 	return ""
 }

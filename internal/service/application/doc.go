@@ -72,10 +72,12 @@
 //   - 8 alone: a new cluster starts without waiting for the members that have not announced their
 //     releases.
 //   - 9, whether upgrades are held (bool).
+//   - 10 alone, from cluster version 16 on: an operator accepts a state whose replay differs.
 //
 // A reply is 0 and the result, or 1 and the error, in JSON. The content of a snapshot begins with a
-// `bytes` that holds a value: the counters, the members' releases, panics and pending timers. The
-// state follows, as a value or as App.Snapshot writes it.
+// `bytes` that holds a value: the counters, the members' releases, panics and pending timers. From
+// cluster version 16 on, it also has the comparison that the state's replay contradicts, if any.
+// The state follows, as a value or as App.Snapshot writes it.
 //
 // A program that calls OpenLog does not use these encodings. Its commands are just the bytes that
 // it proposed. Its snapshot content is a hash of all results (u64), followed by the snapshot that

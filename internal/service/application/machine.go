@@ -108,6 +108,7 @@ func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []by
 	m.Op++
 	m.restoredHash = 0
 	m.Exact = m.Exact || ctx.Rules().ExactEncoding
+	m.replayed.marksSnapshots = ctx.Rules().ReplayVerdicts
 	switch kind {
 	case stepCommand:
 		reply = m.runCommand(ctx, command)
@@ -145,6 +146,8 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 		reply = m.Members.start()
 	case command[0] == kindHold:
 		reply = m.Members.setHold(command[1:])
+	case command[0] == kindAccept:
+		reply = m.acceptReplay(ctx)
 	default:
 		reply = m.Members.record(command[1:])
 	}

@@ -18,19 +18,21 @@ import (
 // majority. It takes no further part in comparisons, so that such nodes never outvote that member.
 // Hence any later hash in the log comes from a member that has not lost the recorded state. The
 // node refuses clients while such hashes arrive. If none does, no better state is left, and the
-// node serves its own, with a warning.
+// node serves its own. It warns until an operator accepts that state, or restores the cluster.
 
 // replayCheck is a Machine's progress in checking its replay. It is local to the node.
 type replayCheck struct {
 	own      *stateHash // the replayed state at the recorded comparison; nil if there is none
 	recorded uint64     // the majority's hash in that comparison
 	hasEnded bool       // the node has caught up, and judges later comparisons as they happen
+
+	marksSnapshots bool // the cluster version is at least api.ReplayVerdictsSince
 }
 
 // replayVerdict is the result of the check, for the goroutines of an Instance.
 type replayVerdict struct {
 	differsAt atomic.Uint64 // comparison.At of the comparison that the replay contradicts, or 0
-	serves    atomic.Bool   // no member with the recorded state is left
+	lostAt    atomic.Uint64 // equals differsAt if no member with the recorded state is left
 	reports   atomic.Uint64 // counts the hashes that the node has applied from the log
 }
 
@@ -45,11 +47,10 @@ func (m *Machine) recordMajority(hash uint64) {
 }
 
 // isCheckingReplay reports whether a comparison that this node fails is a verdict on its replay.
-// The node must then keep running: if all nodes stopped, no backup could be taken. That concerns a
-// large state, whose comparisons of results are judged at once.
+// The node must then keep running: if all nodes stopped, no backup could be taken. That concerns the
+// comparisons that are judged at once: those of results, and those with App.Hash or App.Freeze.
 func (m *Machine) isCheckingReplay(members []uint64) bool {
-	return !m.replayed.hasEnded && m.stateHash == nil && m.app.Hash == nil && m.app.Freeze == nil &&
-		m.Members.sameVersion(members)
+	return !m.replayed.hasEnded && m.stateHash == nil && m.Members.sameVersion(members)
 }
 
 // checkReplay compares the replayed state with the recorded hash, unless it has already done so. It
@@ -69,9 +70,30 @@ func (m *Machine) checkReplay() {
 	}
 }
 
+// snapshotMark returns the verdict on the replay, for the header of a snapshot. The snapshot
+// replaces the entries of the recorded comparison. Without the mark, the node's next start and
+// each follower that receives the snapshot would take the state for correct.
+func (m *Machine) snapshotMark() uint64 {
+	if !m.replayed.marksSnapshots {
+		return 0
+	}
+	m.checkReplay()
+	return m.instance.replay.differsAt.Load()
+}
+
+// restoreMark replaces the verdict on the replay with that of a restored snapshot.
+func (m *Machine) restoreMark(differsAt uint64) {
+	m.replayed.own = nil
+	m.replayed.marksSnapshots = differsAt != 0
+	m.instance.replay.differsAt.Store(differsAt)
+}
+
 func (v *replayVerdict) differs() bool { return v.differsAt.Load() != 0 }
 
-func (v *replayVerdict) refusesClients() bool { return v.differs() && !v.serves.Load() }
+func (v *replayVerdict) refusesClients() bool {
+	at := v.differsAt.Load()
+	return at != 0 && at != v.lostAt.Load()
+}
 
 // refuseCall returns the refusal for a client's call, or nil if the node serves clients.
 func (v *replayVerdict) refuseCall() *operation.Refusal {
@@ -99,8 +121,8 @@ func (v *replayVerdict) formatWarning() string {
 			restoreAdvice
 	}
 	return cause + "No member reports that state any more, so the node serves its own, and " +
-		"acknowledged writes may be lost. Fix the operation, and restore the cluster from an earlier " +
-		"backup, or from a new one to accept the loss " +
+		"acknowledged writes may be lost. Fix the operation. Then restore the cluster from an " +
+		"earlier backup, or accept the loss with `drystone settings accept-replay` " +
 		"(docs/guides/service-upgrades.md#comparison-of-states)"
 }
 
@@ -117,25 +139,31 @@ func awaitCatchUp(ctx context.Context, n Node) {
 	}
 }
 
-// probeLoop replaces compareLoop on a node whose replay differs. It starts comparisons, and lets
-// the node serve clients while no member answers them. A member needs up to two intervals for that.
-func (i *Instance) probeLoop(ctx context.Context, n Node) {
-	for ctx.Err() == nil {
-		before := i.replay.reports.Load()
-		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		start := api.Request{Kind: api.MachineCommand, Command: hashReport{}.command()}
-		result, _ := n.Do(attempt, start)
-		cancel()
-		if result.Outcome != api.Applied {
-			sleep(ctx, retryBackoff)
-			continue
-		}
-		sleep(ctx, 5*i.App.CompareInterval/2)
-		// Without a majority, the node would not have received an answer.
-		awaitCatchUp(ctx, n)
-		if ctx.Err() == nil {
-			i.replay.serves.Store(i.replay.reports.Load() == before)
-		}
+// probeMembers replaces compareLoop on a node whose replay differs. It starts a comparison, and
+// lets the node serve clients if no member answers it. A member needs up to two intervals for that.
+func (i *Instance) probeMembers(ctx context.Context, n Node) {
+	differsAt := i.replay.differsAt.Load()
+	before := i.replay.reports.Load()
+	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+	start := api.Request{Kind: api.MachineCommand, Command: hashReport{}.command()}
+	result, _ := n.Do(attempt, start)
+	cancel()
+	if result.Outcome != api.Applied {
+		sleep(ctx, retryBackoff)
+		return
+	}
+	if status, _ := n.Status(ctx, 0); len(status.Members) == 1 {
+		i.replay.lostAt.Store(differsAt)
+	}
+	sleep(ctx, 5*i.App.CompareInterval/2)
+	// Without a majority, the node would not have received an answer.
+	awaitCatchUp(ctx, n)
+	switch {
+	case ctx.Err() != nil:
+	case i.replay.reports.Load() == before:
+		i.replay.lostAt.Store(differsAt)
+	default:
+		i.replay.lostAt.Store(0)
 	}
 }
 

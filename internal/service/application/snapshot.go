@@ -16,6 +16,8 @@ type snapshotHeader struct {
 	replicated
 	Due  time.Duration // the value of Machine.due
 	Hash uint64        // the result of Machine.Hash
+
+	ReplayDiffersAt uint64 // see Machine.snapshotMark
 }
 
 var snapshotHeaderType = mustType[snapshotHeader]()
@@ -40,6 +42,7 @@ type snapshot struct {
 // while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
+	h.ReplayDiffersAt = m.snapshotMark()
 	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
 }
 
@@ -126,7 +129,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
 	m.restoredHash, m.stateHash = h.Hash, nil
-	m.replayed.own = nil
+	m.restoreMark(h.ReplayDiffersAt)
 	m.logSplit(false)
 	m.instance.epoch.Add(1)
 	m.publishStatus()

@@ -33,7 +33,7 @@ func (m *Machine) Recognizes(command []byte) bool {
 	case kindPanic:
 		_, ok := decodePanicReport(command)
 		return ok
-	case kindStart, kindHold:
+	case kindStart, kindHold, kindAccept:
 		return len(command) <= 2
 	}
 	_, _, err := m.app.decode(command)
