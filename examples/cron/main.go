@@ -1,5 +1,5 @@
 // Command cron is a replicated scheduler. Each due time of a job is claimed once, whichever leader
-// dies. The leader posts it to the URL in the environment variable CRON_RECEIVER.
+// dies. The leader posts it to the URL in the environment variable RECEIVER_URL.
 package main
 
 import (
@@ -140,7 +140,7 @@ func post(ctx context.Context, run Run, token uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	body, _ := json.Marshal(run) // cannot fail
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("CRON_RECEIVER"),
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("RECEIVER_URL"),
 		bytes.NewReader(body))
 	if err != nil {
 		return err

@@ -108,7 +108,7 @@ func newReceiver(t *testing.T) *receiver {
 	r := &receiver{t: t, last: map[string]Run{}}
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
-	t.Setenv("CRON_RECEIVER", server.URL)
+	t.Setenv("RECEIVER_URL", server.URL)
 	return r
 }
 
