@@ -8,6 +8,7 @@ const (
 	CodeNotReady api.Code = "not_ready"
 
 	codeChangedAndRefused api.Code = "changed_and_refused"
+	codeNothingToAccept   api.Code = "nothing_to_accept"
 )
 
 const finalError = "The result is final: a retry with the same idempotency key gets the same error."
@@ -41,6 +42,13 @@ var serviceErrors = Table{{
 		"nodes of `dev` check for this. Other nodes return the operation's own error.",
 	Effect: "The change is kept.",
 	Next:   "Fix the operation, so that it checks first and then changes the state.",
+}, {
+	Code: codeNothingToAccept, Statuses: []int{409}, Outcomes: notApplied,
+	Title: "Nothing to accept",
+	Cause: "`settings accept-replay` reached a node whose replay does not differ, or another member " +
+		"may still have the recorded state.",
+	Effect: NoEffect,
+	Next:   "Run `drystone status`, and follow the advice in the warning states_differ.",
 }, {
 	Code: api.CodeNeedsUpgrade, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Operation not supported by all nodes",

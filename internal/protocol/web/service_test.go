@@ -72,6 +72,13 @@ var callScenes = []scene{
 	{"application_refused_plainly", fine, ends("refused", 409, "There are none.")},
 	{"changed_and_refused", fine,
 		ends("changed_and_refused", 500, "take has changed the field .Jobs.")},
+	{"nothing_to_accept", fine, func(f *apitest.Server) apitest.Reply {
+		accept := take
+		accept.Admit = func([]byte, func([]byte) []byte) *operation.Refusal {
+			return &operation.Refusal{Status: 409, Code: "nothing_to_accept", Title: "Nothing to accept"}
+		}
+		return callOperation(f, accept, `"jobs"`, "1s")
+	}},
 	{"application_panicked", fine, ends("panicked", 500, "take panicked, and nothing was changed.")},
 	{"application_needs_upgrade", fine, func(f *apitest.Server) apitest.Reply {
 		later := take

@@ -37,7 +37,7 @@ func (i *Instance) AcceptReplay() *operation.Description {
 // refuseAcceptance returns nil if this node has found that no member has the recorded state. Before
 // that, an acceptance would let the wrong nodes outvote the last correct member, which then stops.
 func (v *replayVerdict) refuseAcceptance() *operation.Refusal {
-	refusal := &operation.Refusal{Status: 409, Code: "replay_not_lost", Title: "Nothing to accept"}
+	refusal := &operation.Refusal{Status: 409, Code: "nothing_to_accept", Title: "Nothing to accept"}
 	switch {
 	case !v.differs():
 		refusal.Detail = "This node's replay does not differ from a recorded comparison."
