@@ -232,3 +232,24 @@ func TestTagsAreReadBackOrRefused(t *testing.T) {
 		}
 	}
 }
+
+// Package json accepts 10,000 levels of nesting. Go 1.26 counts them from each member that a
+// Decoder reads, whereas Go 1.27 also counts the object or array around it.
+func TestDeepResults(t *testing.T) {
+	type result struct {
+		Raw  json.RawMessage
+		List []int
+		For  time.Duration
+	}
+	var lines []string
+	for depth := 9_998; depth <= 10_001; depth++ {
+		raw := strings.Repeat("[", depth) + strings.Repeat("]", depth)
+		r := result{Raw: json.RawMessage(raw), For: time.Second}
+		for _, p := range []any{&r, &[]result{r}, &map[string][]result{"a": {r}, "b": nil}} {
+			text, err := jsonvalue.Write(p)
+			short := strings.ReplaceAll(string(text), raw, "RAW")
+			lines = append(lines, fmt.Sprintf("depth %d: %s, fails: %v", depth, short, err != nil))
+		}
+	}
+	compare(t, lines)
+}

@@ -104,31 +104,22 @@ func inside(
 		}
 		return change("", text, t.Elem())
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	open, err := d.Token()
-	isObject := open == json.Delim('{')
-	if err != nil || !isObject && open != json.Delim('[') ||
-		isObject != (t.Kind() == reflect.Struct || t.Kind() == reflect.Map) {
+	isObject := t.Kind() == reflect.Struct || t.Kind() == reflect.Map
+	elements, ok := splitElements(text, isObject)
+	if !ok {
 		return text, nil
 	}
 	var parts [][]byte
-	for d.More() {
-		name, of := "", reflect.Type(nil)
+	for _, e := range elements {
+		name, value := e.name, e.value
+		var of reflect.Type
 		if isObject {
-			token, err := d.Token()
-			if err != nil {
-				return text, nil
-			}
-			name = token.(string)
 			of = memberType(t, name)
 		} else {
 			of = t.Elem()
 		}
-		var value json.RawMessage
-		if d.Decode(&value) != nil {
-			return text, nil
-		}
 		if of != nil {
+			var err error
 			if value, err = change(name, value, of); err != nil {
 				return nil, err
 			}
@@ -141,9 +132,6 @@ func inside(
 			value = append(append(quoted, ':'), value...)
 		}
 		parts = append(parts, value)
-	}
-	if _, err := d.Token(); err != nil || len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
-		return text, nil
 	}
 	all := bytes.Join(parts, []byte{','})
 	if isObject {
