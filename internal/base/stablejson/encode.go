@@ -90,7 +90,7 @@ func (e *encoder) callMarshalJSON(v reflect.Value, t reflect.Type) error {
 		err = json.Compact(&compact, text)
 	}
 	if err != nil {
-		return methodError("MarshalJSON", t, err)
+		return &methodError{"MarshalJSON", t, err}
 	}
 	if !e.escapeHTML {
 		e.text = append(e.text, compact.Bytes()...)
@@ -110,7 +110,7 @@ func (e *encoder) callMarshalText(v reflect.Value, t reflect.Type) error {
 	}
 	text, err := m.MarshalText()
 	if err != nil {
-		return methodError("MarshalText", t, err)
+		return &methodError{"MarshalText", t, err}
 	}
 	e.text = appendString(e.text, string(text), e.escapeHTML)
 	return nil
@@ -125,9 +125,19 @@ func marshalerOf[M any](v reflect.Value) (m M, ok bool) {
 	return reflect.TypeAssert[M](v)
 }
 
-func methodError(method string, t reflect.Type, err error) error {
-	return fmt.Errorf("json: error calling %s for type %s: %w", method, TypeName(t), err)
+// methodError is json.MarshalerError with the text of Go 1.26.
+type methodError struct {
+	method string
+	kind   reflect.Type
+	err    error
 }
+
+// Error does not use package fmt, which would prefer a Format method of the cause.
+func (e *methodError) Error() string {
+	return "json: error calling " + e.method + " for type " + TypeName(e.kind) + ": " + e.err.Error()
+}
+
+func (e *methodError) Unwrap() error { return e.err }
 
 func isNilPointer(v reflect.Value) bool { return v.Kind() == reflect.Pointer && v.IsNil() }
 
