@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"regexp"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -73,12 +74,24 @@ var shortEscapes = [utf8.RuneSelf]byte{
 	'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't',
 }
 
+// neverEscaped marks the bytes that appendString may copy without decoding them.
+var neverEscaped = func() (table [256]bool) {
+	for c := ' '; c < utf8.RuneSelf; c++ {
+		table[c] = !strings.ContainsRune(`"\<>&`, c)
+	}
+	return table
+}()
+
 // appendString appends s in quotes. Each byte that is not valid UTF-8 becomes the escape \ufffd,
 // while the character U+FFFD itself is not escaped.
 func appendString(dst []byte, s string, escapeHTML bool) []byte {
 	dst = append(dst, '"')
 	copied := 0
 	for i := 0; i < len(s); {
+		if neverEscaped[s[i]] {
+			i++
+			continue
+		}
 		r, size := utf8.DecodeRuneInString(s[i:])
 		if r < ' ' || r == '"' || r == '\\' || r == '\u2028' || r == '\u2029' ||
 			r == utf8.RuneError && size == 1 || escapeHTML && (r == '<' || r == '>' || r == '&') {

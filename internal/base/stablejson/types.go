@@ -47,8 +47,11 @@ func infoOf(t reflect.Type) *typeInfo {
 
 // isByte reports whether a slice of t is encoded in base64.
 func isByte(t reflect.Type) bool {
+	if t.Kind() != reflect.Uint8 {
+		return false
+	}
 	info := infoOf(t)
-	return t.Kind() == reflect.Uint8 && !info.pointerMarshalsJSON && !info.pointerMarshalsText
+	return !info.pointerMarshalsJSON && !info.pointerMarshalsText
 }
 
 // isKeyType reports whether a map with keys of type t has an encoding.
