@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/localzone"
 )
 
 // Check tests that an application is deterministic. It runs random sequences of calls, called
@@ -44,7 +45,7 @@ func Check[S any](t *testing.T, app *drystone.App[S], invariants ...func(*S) err
 		path     string
 		elements int
 	}
-	maySetZone := !isParallel(t) && !hasChosenUTC()
+	maySetZone := !localzone.IsParallel(t) && !hasChosenUTC()
 	histories(t, []*tally{seen}, func(r *rand.Rand) {
 		t.Helper()
 		h := newRun(t, all, r, seen)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/localzone"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
 
@@ -62,7 +63,7 @@ func (h *run) repeat(s pastStep, in environment) string {
 	synctest.Test(h.t, func(*testing.T) {
 		time.Sleep(in.sinceYear2000)
 		if in.zone != nil {
-			defer swapLocal(swapLocal(in.zone))
+			defer localzone.Swap(localzone.Swap(in.zone))
 		}
 		reply, panicked = h.guarded(other, s.do)
 	})
@@ -136,25 +137,4 @@ func (h *run) findLocalTime() string {
 			adviceOnZone)
 	}
 	return ""
-}
-
-// isParallel reports whether a test or one of its parents has called Parallel. Package testing
-// shows that only through the panic of Setenv.
-func isParallel(t *testing.T) (is bool) {
-	synctest.Test(t, func(t *testing.T) { // with a T of its own, which undoes Setenv when it ends
-		defer func() { is = recover() != nil }()
-		t.Setenv("DRYSTONETEST_SEQUENTIAL", "1")
-	})
-	return is
-}
-
-// swapLocal sets time.Local, and returns its previous value. No other test is running, but a
-// background goroutine may call time.Now. Either zone gives it the right instant, so the write is
-// hidden from the race detector.
-//
-//go:norace
-func swapLocal(zone *time.Location) (previous *time.Location) {
-	previous = time.Local
-	time.Local = zone
-	return previous
 }

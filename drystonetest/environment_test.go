@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
+	"github.com/drystone-store/drystone/internal/proof/localzone"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -158,7 +159,7 @@ func TestCheckPassesAStateWithInterfaces(t *testing.T) {
 
 func TestCheckPassesAProgramThatChoosesUTC(t *testing.T) {
 	slow.Long(t)
-	defer swapLocal(swapLocal(time.UTC))
+	defer localzone.Swap(localzone.Swap(time.UTC))
 	type clock struct {
 		Zone *time.Location
 		Hour int

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/localzone"
 )
 
 // clocks are the times at which replicas start. They differ in every field, so a reply that
@@ -49,9 +51,9 @@ func launch(t *testing.T, s scenario, f func()) (leave func()) {
 	case !s.clock.IsZero():
 		return launchInBubble(t, s.clock, f)
 	case s.zone != nil:
-		local := swapLocal(s.zone)
+		local := localzone.Swap(s.zone)
 		go f()
-		return func() { swapLocal(local) }
+		return func() { localzone.Swap(local) }
 	}
 	go f()
 	return func() {}
@@ -85,25 +87,6 @@ func launchInBubble(t *testing.T, clock time.Time, f func()) (leave func()) {
 		runtime.GC()
 		runtime.GC()
 	}
-}
-
-// swapLocal sets time.Local, and returns its former value. It is exempt from the race detector,
-// because any goroutine that calls time.Now reads that pointer, and either value will do for it.
-//
-//go:norace
-//go:noinline
-func swapLocal(zone *time.Location) (former *time.Location) {
-	former = time.Local
-	time.Local = zone
-	return former
-}
-
-// runsAlone reports whether no other test runs in parallel with t. Only t.Setenv reveals that: it
-// panics in a parallel test.
-func runsAlone(t *testing.T) (alone bool) {
-	defer func() { alone = recover() == nil }()
-	t.Setenv("DRYSTONETEST_LOOP", "1")
-	return true
 }
 
 // pause advances the fake clock of the replica's synctest bubble. It stops at a limit, or when it

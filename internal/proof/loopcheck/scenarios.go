@@ -3,6 +3,8 @@ package loopcheck
 import (
 	"errors"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/proof/localzone"
 )
 
 // scenario is what happens to one replica. After play, the replica applies the rest of the log.
@@ -66,7 +68,7 @@ func (c *checker) checkClocks() error {
 			clock: clock, stepwise: true,
 		})
 	}
-	if runsAlone(c.t) {
+	if !localzone.IsParallel(c.t) {
 		for _, zone := range zones {
 			scenarios = append(scenarios, scenario{
 				story: "is in the time zone " + zone.String(), cause: causeZone,
