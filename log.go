@@ -49,7 +49,7 @@ type Log struct {
 // Unless the setting max_data_bytes is 0, the node of [OpenLog] also uses Save or Freeze to measure
 // the state. Those entries then come more often than snapshots: after writes, and at most once a
 // second unless the limit is near. The node pauses between them for 5 to 20 times as long as the
-// last one took.
+// last one took, and for 400 times as long if a few writes come far from the limit.
 type Entry struct {
 	Index   uint64    // the log index of Command; several commands may share one
 	Command []byte    // the command to apply, a copy that the loop may keep; see Entry.Reply

@@ -4,7 +4,8 @@ import "github.com/drystone-store/drystone/internal/core/health"
 
 // Gauge holds the size of a state that cannot count its own bytes (Quota.Measure), and
 // decides when to measure it again. A measurement takes time in proportion to the state, so the
-// pause after it is a multiple of that time. The pause is shorter when the quota is near.
+// pause after it is a multiple of that time. The pause is shorter when the quota is near, and
+// much longer while the writes are only a trickle.
 type Gauge struct {
 	Bytes uint64 // as last measured
 
@@ -17,6 +18,10 @@ type Gauge struct {
 
 	// stallsMs holds the time for which each of the last two measurements has blocked writes.
 	stallsMs [2]uint64
+
+	earlierTookMs  uint64 // the duration of the measurement before the last one
+	writes         uint64 // the number of writes between the last two measurements; 0 if unknown
+	changePerWrite uint64 // the bytes by which each of those writes changed the size, on average
 }
 
 // The pause between two measurements is a multiple of the time that the last one took, but at least
@@ -29,6 +34,10 @@ const (
 	// If measurements stop the writes for longStallMs or more, the pause is at least stallPauseFactor
 	// times that stall, unless the data has reached half of its quota.
 	longStallMs, stallPauseFactor = 50, 200
+
+	// During a trickle of writes, measurements take 0.25% of one core. See isTrickle.
+	tricklePauseFactor = 400
+	trickleWriteBytes  = 1 << 20 // the growth that a write is assumed to stay under, on average
 )
 
 // Begin reports whether to measure the state now; if so, the caller must call End. Otherwise waitMs
@@ -38,8 +47,13 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	if g.measuring || g.known && op == g.op {
 		return false, 0
 	}
-	// A command rarely adds more to the state than its own size.
-	estimate, took := g.Bytes+uint64(applied.HeapBytes-g.logBytes), g.ended-g.began
+	var writes uint64
+	if g.known {
+		writes = op - g.op
+	}
+	// A command rarely adds more to the state than its own size, unless the commands before it did.
+	estimate := g.Bytes + max(uint64(applied.HeapBytes-g.logBytes), writes*g.changePerWrite)
+	took := g.ended - g.began
 	pause := max(gaugePauseMs, gaugePauseFactor*took)
 	switch {
 	case !g.known, g.Bytes < quota && estimate >= quota+quota/16:
@@ -57,11 +71,31 @@ func (g *Gauge) Begin(now, op uint64, applied LogSize, quota uint64) (begin bool
 	if g.known && stallMs >= longStallMs && (quota == 0 || estimate < quota/2) {
 		pause = max(pause, stallPauseFactor*stallMs)
 	}
+	if g.known && g.isTrickle(writes, estimate, quota) {
+		pause = max(pause, tricklePauseFactor*min(took, g.earlierTookMs)) // the shorter, as for stalls
+	}
 	if now < g.ended+pause {
 		return false, g.ended + pause - now
 	}
+	g.earlierTookMs = took
+	g.writes = writes
 	g.known, g.op, g.logBytes, g.measuring, g.began = true, op, applied.HeapBytes, true, now
 	return true, 0
+}
+
+// isTrickle reports whether the writes since the last measurement are too few to need another one
+// soon. By the estimate, they must have changed the size by less than a sixteenth. The estimate
+// misses a small command that suddenly adds much. So the data must also be below half of its quota,
+// and stay below the quota if each write added 1 MiB.
+//
+// For example, 20 MiB that take 400 ms to measure, under a quota of 1,020 MiB, are measured again
+// after 160 s or 1,000 writes, whichever comes first. The long pause thus lets the data pass the
+// quota only if those writes add more than 1 MiB on average, and the writes before them did not.
+func (g *Gauge) isTrickle(writes, estimate, quota uint64) bool {
+	if estimate >= g.Bytes+g.Bytes/16 {
+		return false
+	}
+	return quota == 0 || estimate < quota/2 && writes < (quota-estimate)/trickleWriteBytes
 }
 
 // Frozen records that the measurement has its copy of the state, so that writes no longer wait.
@@ -71,7 +105,12 @@ func (g *Gauge) Frozen(now uint64) { g.stallsMs = [2]uint64{g.stallsMs[1], now -
 func (g *Gauge) Measuring() bool { return g.measuring }
 
 // End records the result of a measurement.
-func (g *Gauge) End(now, bytes uint64) { g.Bytes, g.measuring, g.ended = bytes, false, now }
+func (g *Gauge) End(now, bytes uint64) {
+	if g.writes > 0 {
+		g.changePerWrite = (max(bytes, g.Bytes) - min(bytes, g.Bytes)) / g.writes
+	}
+	g.Bytes, g.measuring, g.ended = bytes, false, now
+}
 
 // Estimate sets the size without a measurement. The next Begin measures the state at once.
 func (g *Gauge) Estimate(bytes uint64) {
