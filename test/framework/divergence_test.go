@@ -314,6 +314,57 @@ func TestReplayDiffersAgainAfterAcceptance(t *testing.T) {
 	})
 }
 
+// The differing write was compared while the members ran different versions.
+func TestReplayDiffersAfterRollingUpgrade(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		id, version := "early", 1
+		c := newCluster(t, 3, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			own := id
+			app := newTickets(func() string { return own })
+			if version == 2 {
+				app.Upgrade(2, func(*ticket, *drystone.Context) {})
+			}
+			return app.Start(o)
+		})
+		awaitComparisons()
+		version = 2
+		c.restart(0)
+		c.drawTicket()
+		if err := c.node(0).Write(t.Context(), "show", 0, nil); err != nil {
+			t.Fatal(err)
+		}
+		awaitComparisons()
+		c.restart(1)
+		c.restart(2)
+		awaitComparisons()
+		id = "late"
+		c.restart(c.all()...)
+		awaitComparisons()
+		for _, i := range c.all() {
+			c.wantReplayWarning(i, true)
+		}
+	})
+}
+
+func TestReplayOfSingleNodeWithFirstHash(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		hasHash := false
+		c := newCluster(t, 1, func(_ int, o drystone.Options) (*drystone.Node, error) {
+			app := newTickets(func() string { return "id" })
+			if hasHash {
+				app.Upgrade(2, func(*ticket, *drystone.Context) {})
+				app.Hash(func(s *ticket) uint64 { return uint64(len(s.ID)) })
+			}
+			return app.Start(o)
+		})
+		c.drawTicket()
+		hasHash = true
+		c.restart(0)
+		c.drawTicket()
+		c.wantHealthy("with the new hash")
+	})
+}
+
 // A deterministic service passes the check after kills, a replacement, a restore, and releases that
 // change its types or fix a panic.
 func TestReplayOfDeterministicServicePasses(t *testing.T) {

@@ -88,7 +88,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if !majority || own == 0 || own == commonest || m.instance.replay.differs() {
 		return nil
 	}
-	if m.isCheckingReplay(ctx.Members) {
+	if m.isCheckingReplay() {
 		m.instance.replay.differsAt.CompareAndSwap(0, c.At)
 		return nil
 	}
@@ -117,13 +117,14 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		c.Hash = m.Results
 	case onlyResults:
 		c.Hash = m.Results
-	case m.app.Hash == nil && len(ctx.Members) > 0 &&
+	case (m.app.Hash == nil || len(ctx.Members) == 1) && len(ctx.Members) > 0 &&
 		m.Members.Told[ctx.Members[0]].Version != m.app.Version():
 		// This node is replaying a comparison that started while the members ran another release. This
 		// release's types may give the same state another hash, so the node computes no hash.
 		//
 		// With App.Hash, the node does take part. That hash does not depend on the types, and it reveals
-		// a write that this release executes differently.
+		// a write that this release executes differently. A single node is exempt, so that it can
+		// change App.Hash with a new version alone.
 	case m.app.Hash == nil && m.app.Freeze == nil && (m.heapTight || m.lastCopy.isTooRecent()):
 	case m.app.Hash == nil && m.app.Freeze == nil:
 		start := time.Now()

@@ -49,9 +49,7 @@ func (m *Machine) recordMajority(hash uint64) {
 // isCheckingReplay reports whether a comparison that this node fails is a verdict on its replay.
 // The node must then keep running: if all nodes stopped, no backup could be taken. That concerns the
 // comparisons that are judged at once: those of results, and those with App.Hash or App.Freeze.
-func (m *Machine) isCheckingReplay(members []uint64) bool {
-	return !m.replayed.hasEnded && m.stateHash == nil && m.Members.sameVersion(members)
-}
+func (m *Machine) isCheckingReplay() bool { return !m.replayed.hasEnded && m.stateHash == nil }
 
 // checkReplay compares the replayed state with the recorded hash, unless it has already done so. It
 // blocks for one hash of the state, because no call may see the state before the verdict.
@@ -141,11 +139,14 @@ func awaitCatchUp(ctx context.Context, n Node) {
 
 // probeMembers replaces compareLoop on a node whose replay differs. It starts a comparison, and
 // lets the node serve clients if no member answers it. A member needs up to two intervals for that.
+//
+// The comparison covers only the results. A member could be too slow to hash its state before the
+// next node's probe, or lack the memory for a copy, and would then seem to be gone.
 func (i *Instance) probeMembers(ctx context.Context, n Node) {
 	differsAt := i.replay.differsAt.Load()
 	before := i.replay.reports.Load()
 	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-	start := api.Request{Kind: api.MachineCommand, Command: hashReport{}.command()}
+	start := api.Request{Kind: api.MachineCommand, Command: compareResults.command()}
 	result, _ := n.Do(attempt, start)
 	cancel()
 	if result.Outcome != api.Applied {
