@@ -272,7 +272,7 @@ func TestLimitLivesAndEndsWithItsStack(t *testing.T) {
 	if got := s.request(native.GetStack{Stack: "q"}); got.Limit != hourly {
 		t.Errorf("after Redis has emptied the stack: %+v", got)
 	}
-	for _, end := range []string{"del q", "flushall"} {
+	for _, end := range []string{"del q; set q v; del q", "flushall"} {
 		s.request(native.SetLimit{Stack: "q", Limit: hourly})
 		s.call("lpush q a b")
 		s.request(native.Reserve{Stack: "q", LeaseMs: 9})

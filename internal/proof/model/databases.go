@@ -56,9 +56,30 @@ func (s *Store) checkpoint() (restore func()) {
 	}
 }
 
+func (r redisRules) flush() execution.Reply {
+	if r.ctx.Version >= api.FlushGuardSince && r.Store == r.In(0) {
+		for _, thing := range r.All(r.ctx.Index) {
+			s, isStack := thing.(*Stack)
+			if isStack && !s.Transient && len(s.Items)+len(s.Leases)+len(s.Delayed)+len(s.Parked) > 0 {
+				return redis.ErrQueuedJobs.Reply()
+			}
+		}
+	}
+	r.deleteAll()
+	return execution.Reply{}
+}
+
+func (r redisRules) deleteAll() {
+	for name := range r.All(r.ctx.Index) {
+		if !r.isDecision(name) {
+			r.put(name, nil)
+		}
+	}
+}
+
 func (r redisRules) flushAll() execution.Reply {
 	for _, database := range r.Databases() {
-		redisRules{database, r.ctx, r.draws}.do(redis.Flush{})
+		redisRules{database, r.ctx, r.draws}.deleteAll()
 	}
 	return execution.Reply{}
 }

@@ -107,12 +107,7 @@ func (r redisRules) do(argument any) execution.Reply {
 	case redis.Rename:
 		return r.rename(c)
 	case redis.Flush:
-		for name := range r.All(r.ctx.Index) {
-			if !r.isDecision(name) {
-				r.put(name, nil)
-			}
-		}
-		return execution.Reply{}
+		return r.flush()
 	case redis.FlushAll:
 		return r.flushAll()
 	case redis.ListObjects:
@@ -240,11 +235,22 @@ func (r redisRules) delete(names ...string) (reply execution.Reply) {
 	}
 	for _, name := range names {
 		if r.get(name) != nil {
-			r.put(name, nil)
+			r.clear(name)
 			reply.Size++
 		}
 	}
 	return reply
+}
+
+// clear deletes a name. A stack with a limit or a pause only loses its jobs.
+func (r redisRules) clear(name string) {
+	s, isStack := r.raw(name).(*Stack)
+	r.put(name, nil)
+	if isStack && r.ctx.Version >= api.KeepsLimitsSince && (s.isLimited() || s.Paused) {
+		r.put(name, &Stack{
+			Paused: s.Paused, Limit: s.Limit, FullAtTick: s.FullAtTick, LastEvent: s.LastEvent,
+		})
+	}
 }
 
 // deadline returns the log time at which a name is to expire, or 0 for never. If e is not in the
@@ -266,7 +272,7 @@ func (r redisRules) setDeadline(name string, at uint64, past bool) {
 	d, isDict := r.get(name).(*Dict)
 	switch k, isKey := r.get(name).(*Key); {
 	case past:
-		r.put(name, nil)
+		r.clear(name)
 	case isKey:
 		r.put(name, &Key{k.Value, r.ctx.Op, at})
 	case isDict:
