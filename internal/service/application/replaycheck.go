@@ -47,8 +47,8 @@ func (m *Machine) recordMajority(hash uint64) {
 }
 
 // isCheckingReplay reports whether a comparison that this node fails is a verdict on its replay.
-// The node must then keep running: if all nodes stopped, no backup could be taken. That concerns the
-// comparisons that are judged at once: those of results, and those with App.Hash or App.Freeze.
+// The node must then keep running: if all nodes stopped, no backup could be taken. That concerns
+// the comparisons that are judged at once: those of results, and those with App.Hash or App.Freeze.
 func (m *Machine) isCheckingReplay() bool { return !m.replayed.hasEnded && m.stateHash == nil }
 
 // checkReplay compares the replayed state with the recorded hash, unless it has already done so. It

@@ -66,8 +66,12 @@ func (s *Store) drawLimitTxn(stack string) []byte {
 	return native.EncodeCommand(nil, txn)
 }
 
-// drawRename draws a RENAME that moves a limit onto the stack for which clients wait, or off it.
-func (s *Store) drawRename(queue string) []byte {
+// drawRenameOrDelete draws a RENAME that moves a limit onto the stack for which clients wait, or
+// off it. Less often it draws a DEL of that stack, which keeps the limit.
+func (s *Store) drawRenameOrDelete(queue string) []byte {
+	if s.Below(4) == 0 {
+		return dispatch.Operations.Encode(nil, redis.Delete{Keys: [][]byte{[]byte(s.Names[0])}})
+	}
 	rename := redis.Rename{From: queue, To: s.Names[0]}
 	if s.Model.Stack(s.log.Index, s.Names[0]) != nil && s.Below(2) == 0 {
 		rename = redis.Rename{From: s.Names[0], To: queue}

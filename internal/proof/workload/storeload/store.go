@@ -57,7 +57,7 @@ func (s *Store) Draw(name int, read, preferRedis bool) workload.Request {
 	case !preferRedis || s.StacksOnly || s.log.Version < api.RedisSince:
 		return s.drawNative(name, read)
 	case s.Limits && name == s.Stacks && s.Below(16) == 0:
-		r.Encoded = s.drawRename(s.Names[name])
+		r.Encoded = s.drawRenameOrDelete(s.Names[name])
 	case s.log.Version >= api.GroupsSince && (s.GroupsOnly || s.Below(3) == 0):
 		r.Encoded, r.Waits = s.drawForGroup(read, name == s.Stacks)
 	case name == s.Stacks:
