@@ -90,6 +90,35 @@ func TestJobsThatDoNotDecodeBecomeDeadLetters(t *testing.T) {
 	}
 }
 
+func TestJobsThatDoNotDecodeKeepTheirOrderWithoutALimit(t *testing.T) {
+	c := clientWithMails(t)
+	anyJobs := client.NewJobs[any](c, "ledger")
+	ordered := client.EnqueueOptions{Group: "account", GroupConcurrency: 1}
+	for _, value := range []any{"refund", 5} {
+		if _, err := anyJobs.Enqueue(t.Context(), value, ordered); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o := client.WorkOptions{MaxDeliveries: -1, Backoff: -1, UntilEmpty: true}
+	o.OnError = func(err error) {
+		if failure, ok := errors.AsType[*client.JobError](err); ok && failure.Job.Deliveries == 2 {
+			cancel()
+		}
+	}
+	oldWorker := func(_ context.Context, value int, _ *client.Job) error {
+		t.Errorf("the job %d has overtaken the first", value)
+		return nil
+	}
+	if err := client.NewJobs[int](c, "ledger").Work(ctx, oldWorker, o); err != nil {
+		t.Fatal(err)
+	}
+	if got := drain(t, anyJobs); !slices.Equal(got, []any{"refund", 5.0}) {
+		t.Errorf("the new worker got %v", got)
+	}
+}
+
 func TestJobsRefuseInvalidInput(t *testing.T) {
 	c := clientWithMails(t)
 	numbers := client.NewJobs[float64](c, "numbers")

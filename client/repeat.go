@@ -56,7 +56,7 @@ func (c *Client) Repeat(
 		return invalidOptions("Repeat needs a schedule and a function.")
 	}
 	o.UntilEmpty = false // the stack is empty after a run is cancelled, but the series goes on
-	w, err := c.newWorker([]string{stack}, decodeFor(do), o)
+	w, err := c.newWorker([]string{stack}, decodeFor(do, o), o)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,12 @@ RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENER
 
 def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job) -> object:
     """Run a task, or return the coroutine that does, which Queue.work can cancel at its timeout."""
-    run = TaskRun(backend, value, job, is_last=0 < max_deliveries <= job.deliveries)
+    try:
+        run = TaskRun(backend, value, job, is_last=0 < max_deliveries <= job.deliveries)
+    except drystone.GiveUp as error:  # The job names no task of this release.
+        if max_deliveries:
+            raise
+        raise ValueError(str(error)) from error  # An ordered group must not skip the job.
     if inspect.iscoroutinefunction(run.result.task.func):
         return run.call_async()
     run.call()

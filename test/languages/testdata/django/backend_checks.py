@@ -157,6 +157,16 @@ class BackendTest(unittest.TestCase):
         self.assertEqual([error[:7] for error in self.take_dead_errors()], len(jobs) * ["GiveUp:"])
         self.assertEqual((calls, self.events), ([], []))
 
+    def test_ordered_group_waits_for_a_task_without_a_limit(self) -> None:
+        job = {"task": "backend_checks.add", "id": "1", "args": [1], "kwargs": {}}
+        self.queue.enqueue(job, group="account", group_concurrency=1)
+        self.queue.enqueue(job | {"args": [2]}, group="account", group_concurrency=1)
+        # The first delivery meets a release in which the function is not a task yet.
+        found = [not_a_task, add, add]
+        with unittest.mock.patch("drystone_django._jobs.import_string", side_effect=found):
+            self.work("--max-deliveries=0")
+        self.assertEqual(calls, [1, 2])
+
     def test_unknown_task_is_retried(self) -> None:
         self.queue.enqueue({"task": "backend_checks.later", "id": "1", "args": [], "kwargs": {}})
         self.work("--max-deliveries=2")
