@@ -1,67 +1,99 @@
 package client
 
 import (
-	"context"
+	"bytes"
 	"encoding"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"reflect"
 	"slices"
-	"sync"
+	"strings"
 )
 
-// checkedJobTypes has a key for each reflect.Type that warnOfEmptyJobs has checked.
-var checkedJobTypes sync.Map
-
-// warnOfEmptyJobs logs a warning, once for each type, if JSON loses all the data of a job's type.
-// This is not an error, because a program that ignores its jobs' values still works. c may be nil.
-func warnOfEmptyJobs(c *Client, stack string, t reflect.Type) {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+// checkStoredData refuses a job whose JSON has no data, such as {} or [{},{}], because the job has
+// its data in a struct without an exported field. For any other job, it reads only a few bytes.
+func checkStoredData(job reflect.Value, encoded []byte) error {
+	if len(bytes.TrimLeft(encoded, "{}[],")) > 0 {
+		return nil
 	}
-	if _, isChecked := checkedJobTypes.LoadOrStore(t, true); isChecked || !losesAllFields(t) {
-		return
+	lost := findLostStruct(job)
+	if lost == nil {
+		return nil
 	}
-	err := fmt.Errorf("the job type %v has no exported field, so each job of stack %q is stored as "+
-		"{}, and runs with zero values. Begin the names of its fields with capital letters", t, stack)
-	if c == nil {
-		logError(err)
-		return
-	}
-	c.log(context.Background(), "job type without an exported field", err, slog.String("stack", stack))
+	e := invalidOptions(fmt.Sprintf("The type %v has no exported field, so the job would be stored "+
+		"as {}, and its data would be lost.", lost))
+	e.Next = "Begin the names of the type's fields with capital letters, or give it a MarshalJSON."
+	return e
 }
 
-// jsonCodecs are the interfaces by which a type encodes or decodes its unexported fields.
-var jsonCodecs = []reflect.Type{
-	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler](),
-	reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+// findLostStruct returns the type of a struct that has data, but no field that JSON stores, or nil.
+// It follows pointers, interfaces and lists as the encoder does, so it cannot meet a cycle in a
+// value that the encoder has accepted.
+func findLostStruct(v reflect.Value) reflect.Type {
+	if !v.IsValid() || hasMarshaler(v) {
+		return nil
+	}
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return findLostStruct(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			if lost := findLostStruct(v.Index(i)); lost != nil {
+				return lost
+			}
+		}
+	case reflect.Struct:
+		if hasStoredField, hasLostData := scanFields(v, nil); hasLostData && !hasStoredField {
+			return v.Type()
+		}
+	}
+	return nil
 }
 
-// losesAllFields reports whether a type is a struct with data in unexported fields, and with no
-// field that JSON stores.
-func losesAllFields(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct || slices.ContainsFunc(jsonCodecs, reflect.PointerTo(t).Implements) {
-		return false
+// hasMarshaler reports whether the encoder calls a method of v. It finds a method with a pointer
+// receiver only if v is addressable.
+func hasMarshaler(v reflect.Value) bool {
+	t := v.Type()
+	if v.CanAddr() && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
+		t = reflect.PointerTo(t)
 	}
-	hasLostField := false
-	for _, field := range reflect.VisibleFields(t) {
+	_, hasMethodOfV2 := t.MethodByName("MarshalJSONTo") // encoding/json calls it from Go 1.27 on
+	return hasMethodOfV2 || t.Implements(reflect.TypeFor[json.Marshaler]()) ||
+		t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// scanFields reports whether a struct has a field that JSON can store, and whether it has an
+// unexported field that is not zero. It includes the fields of embedded structs. outer has the
+// types that embed v, because a struct may embed a pointer to itself.
+func scanFields(v reflect.Value, outer []reflect.Type) (hasStoredField, hasLostData bool) {
+	if slices.Contains(outer, v.Type()) {
+		return false, false
+	}
+	for field, value := range v.Fields() {
 		tag := field.Tag.Get("json")
-		if tag == "-" || field.Name == "_" || tag == "" && isEmbeddedStruct(field) {
-			continue // VisibleFields lists an embedded struct's fields separately
+		name, _, _ := strings.Cut(tag, ",")
+		embedded, isEmbedded := embeddedStruct(field, value)
+		switch {
+		case tag == "-" || field.Name == "_":
+		case isEmbedded && name == "":
+			hasStored, hasLost := scanFields(embedded, append(outer, v.Type()))
+			hasStoredField = hasStoredField || hasStored
+			hasLostData = hasLostData || hasLost
+		case isEmbedded || field.IsExported():
+			hasStoredField = true
+		case !value.IsZero():
+			hasLostData = true
 		}
-		if field.IsExported() || isEmbeddedStruct(field) {
-			return false
-		}
-		hasLostField = hasLostField || field.Type.Size() > 0
 	}
-	return hasLostField
+	return hasStoredField, hasLostData
 }
 
-func isEmbeddedStruct(field reflect.StructField) bool {
-	t := field.Type
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+// embeddedStruct returns the struct that a field embeds. For a nil pointer, that is a zero struct.
+func embeddedStruct(field reflect.StructField, value reflect.Value) (reflect.Value, bool) {
+	if value.Kind() == reflect.Pointer && value.IsNil() {
+		value = reflect.Zero(field.Type.Elem())
+	} else {
+		value = reflect.Indirect(value)
 	}
-	return field.Anonymous && t.Kind() == reflect.Struct
+	return value, field.Anonymous && value.Kind() == reflect.Struct
 }

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"bytes"
-	"log"
-	"log/slog"
-	"reflect"
+	"errors"
+	"math/big"
 	"strings"
 	"testing"
 	"time"
@@ -18,66 +16,79 @@ func (d *decodedByHand) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-func TestJobTypeLosesAllFields(t *testing.T) {
+// encodedAsEmpty chooses to store nothing.
+type encodedAsEmpty struct{ cache int }
+
+func (*encodedAsEmpty) MarshalJSON() ([]byte, error) { return []byte("{}"), nil }
+
+func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 	type hidden struct{ order int }
 	type Hidden struct{ order int }
-	type visible struct{ Order int }
+	type visible struct {
+		Order int `json:",omitempty"`
+	}
 	type skipping struct {
-		order int
-		Cache string `json:"-"`
+		order   int
+		Cache   string `json:"-"`
+		visible `json:"-"`
 	}
 	type partial struct {
 		order int
-		Note  string `json:",omitempty"`
+		*visible
 	}
 	type tagged struct {
-		visible `json:"inner"`
+		order  int
+		hidden `json:"inner,omitzero"`
 	}
-	for _, c := range []struct {
-		value any
-		want  bool
-	}{
-		{hidden{order: 1}, true},
-		{struct{ hidden }{}, true},
-		{struct{ *Hidden }{&Hidden{order: 1}}, true},
-		{skipping{order: 1}, true},
-		{visible{}, false},
-		{struct{ *visible }{}, false},
-		{tagged{}, false},
-		{partial{order: 1}, false},
-		{struct{}{}, false},
-		{struct{ _ int }{}, false},
-		{time.Time{}, false},
-		{struct{ time.Time }{}, false},
-		{decodedByHand{}, false},
-		{"mail", false},
-		{map[string]int{}, false},
-	} {
-		if got := losesAllFields(reflect.TypeOf(c.value)); got != c.want {
-			t.Errorf("%T: got %t", c.value, got)
+	type chain struct {
+		*chain
+		order int
+	}
+	loop := &chain{order: 1}
+	loop.chain = loop
+	refused := []any{
+		hidden{order: 1}, &hidden{1}, new(&hidden{1}), struct{ hidden }{hidden{1}},
+		struct{ *Hidden }{&Hidden{order: 1}}, skipping{order: 1}, loop, decodedByHand{"a"},
+		[]hidden{{}, {1}}, [1][]any{{&hidden{1}}}, errors.New("a"),
+		*big.NewInt(1), // within an interface, its methods are out of the encoder's reach
+	}
+	accepted := []any{
+		nil, struct{}{}, struct{ _ int }{}, hidden{}, (*hidden)(nil), []hidden{{}}, []hidden{},
+		struct{ *Hidden }{}, struct{ *Hidden }{&Hidden{}}, visible{}, partial{order: 1},
+		skipping{Cache: "a", visible: visible{1}}, tagged{order: 1}, &encodedAsEmpty{cache: 1},
+		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), "{}", map[string]int{},
+	}
+	jobs := NewJobs[any](nil, "jobs")
+	for _, value := range refused {
+		_, err := jobs.Encode(value)
+		if !errors.Is(err, ErrNotApplied) || !strings.Contains(err.Error(), "no exported field") {
+			t.Errorf("%T: %v", value, err)
 		}
+	}
+	for _, value := range accepted {
+		if _, err := jobs.Encode(value); err != nil {
+			t.Errorf("%#v: %v", value, err)
+		}
+	}
+	if _, err := NewJobs[encodedAsEmpty](nil, "jobs").Encode(encodedAsEmpty{1}); err != nil {
+		t.Errorf("a marshaler with a pointer receiver: %v", err)
 	}
 }
 
-func TestJobTypeWarnsOnceForEachType(t *testing.T) {
-	type receipt struct{ _, order int }
-	var output bytes.Buffer
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&output)
-	for name, c := range map[string]*Client{
-		"a logger":  {logger: slog.New(slog.NewTextHandler(&output, nil))},
-		"no logger": {},
-		"no client": nil,
-	} {
-		checkedJobTypes.Delete(reflect.TypeOf(receipt{order: 1}))
-		output.Reset()
-		NewJobs[receipt](c, "receipts")
-		NewJobs[*receipt](c, "receipts")
-		NewJobs[any](c, "others")
-		text := output.String()
-		if strings.Count(text, "client.receipt has no exported field") != 1 ||
-			strings.Count(text, "the job type") != 1 {
-			t.Errorf("with %s, the log has %q", name, text)
+func TestJobTypeIsCheckedBeforeAnyRequest(t *testing.T) {
+	type receipt struct{ order int }
+	n := newNode(t, pushed)
+	jobs := NewJobs[receipt](newClient(t, time.Minute, n.URL), "receipts")
+	for _, o := range []EnqueueOptions{{}, {Unique: "a"}, {Delay: time.Hour}} {
+		if _, err := jobs.Enqueue(t.Context(), receipt{order: 1}, o); !errors.Is(err, ErrNotApplied) {
+			t.Errorf("Enqueue with %+v: %v", o, err)
 		}
+	}
+	_, err := jobs.EnqueueMany(t.Context(), []receipt{{}, {1}}, nil)
+	if e, ok := errors.AsType[*Error](err); !ok || e.Step != 2 || !e.Is(ErrNotApplied) {
+		t.Errorf("EnqueueMany: %v", err)
+	}
+	if sent := n.requests(); len(sent) > 0 {
+		t.Errorf("the node has received %v", sent)
 	}
 }

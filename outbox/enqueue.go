@@ -3,7 +3,6 @@ package outbox
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -43,9 +42,10 @@ const insertWithOptions = `
 // delete the row, a job with Unique may be enqueued again, unless its option Keep outlasts the
 // relay's lease and the outage.
 //
-// Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if the job cannot
-// be encoded as JSON, if the options are invalid or have WriteOptions or a Group, or if a name has
-// a NUL or is not UTF-8. Any other error wraps the error of exec; roll the transaction back then.
+// Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if
+// [client.Jobs.Encode] refuses the job, if the options are invalid or have WriteOptions or a Group,
+// or if a name has a NUL or is not UTF-8. Any other error wraps the error of exec; roll the
+// transaction back then.
 func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
 	q *client.Jobs[T], job T, o client.EnqueueOptions,
 ) error {
@@ -71,7 +71,7 @@ func insert[T, R any](ctx context.Context, exec func(context.Context, string, ..
 	if err := check(q.Stack(), o); err != nil {
 		return err
 	}
-	encoded, err := encode(&job)
+	encoded, err := encode(q, job)
 	if err != nil {
 		return err
 	}
@@ -123,15 +123,13 @@ func isName(name string, maxBytes int) bool {
 }
 
 // encode returns the JSON of a job, as client.Jobs.Enqueue would send it.
-func encode[T any](job *T) (string, error) {
-	var text strings.Builder
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(job); err != nil {
-		return "", invalid("A job of type %T cannot be encoded as JSON: %v.", *job, err)
+func encode[T any](q *client.Jobs[T], job T) (string, error) {
+	encoded, err := q.Encode(job)
+	if err != nil {
+		return "", err
 	}
-	if !utf8.ValidString(text.String()) { // a json.RawMessage or a MarshalJSON can have any bytes
-		return "", invalid("The JSON of a job of type %T is not valid UTF-8.", *job)
+	if !utf8.Valid(encoded) { // a json.RawMessage or a MarshalJSON can have any bytes
+		return "", invalid("The JSON of a job of type %T is not valid UTF-8.", job)
 	}
-	return strings.TrimSuffix(text.String(), "\n"), nil
+	return string(encoded), nil
 }

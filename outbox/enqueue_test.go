@@ -42,6 +42,7 @@ func TestEnqueueRefusesMistakesBeforeTheTransaction(t *testing.T) {
 		{"\xff", 1, options{}, "stack's name"},
 		{strings.Repeat("x", 513), 1, options{}, "stack's name"},
 		{"q", math.NaN(), options{}, "cannot be encoded"},
+		{"q", struct{ order int }{17}, options{}, "no exported field"},
 		{"q", json.RawMessage("\"\xff\""), options{}, "not valid UTF-8"},
 		{"q", 1, options{Unique: "a\x00"}, "Unique must"},
 		{"q", 1, options{Unique: "\xff"}, "Unique must"},

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -20,7 +19,7 @@ import (
 //
 // Deprecated: Use [outbox.Enqueue], which also refuses an invalid job before it is inserted.
 func Add[T any](ctx context.Context, tx *sql.Tx, q *client.Jobs[T], job T, at time.Time) error {
-	encoded, err := json.Marshal(&job)
+	encoded, err := q.Encode(job)
 	if err != nil {
 		return err
 	}
