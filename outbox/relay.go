@@ -97,6 +97,9 @@ func (r Relay) log(ctx context.Context, err error) {
 // cannot be read, and rows that are refused for their size or content. If drystone refuses a row's
 // job as invalid, the row is instead marked in the column error, and is skipped until that column
 // is NULL.
+//
+// Move also returns an error if row-level security may hide rows from the relay's role. It still
+// moves the rows that it sees.
 func (r Relay) Move(ctx context.Context) (moved int, err error) {
 	t, err := r.prepare()
 	if err != nil {
@@ -126,6 +129,9 @@ func (r *Relay) prepare() (t *table, err error) {
 
 func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
 	stacks, failures := t.listStacks(ctx)
+	if err := t.checkPolicies(ctx); err != nil {
+		failures = errors.Join(failures, err)
+	}
 	for _, stack := range stacks {
 		if ctx.Err() != nil {
 			return moved, errors.Join(failures, t.name.explain(cannotRead, ctx.Err()))

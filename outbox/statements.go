@@ -12,9 +12,9 @@ package outbox
 const hasID = `id = ANY((SELECT $1::uuid[])::uuid[])`
 
 // listStacks returns a result row for each stack that has a job to claim. Its columns are the size
-// of the table in bytes, and the name of the stack. If no stack has such a job, the result is one
-// row whose name is NULL. The query reads only the first row of each stack. If the table is larger
-// than $1 bytes, it reads no rows, and returns only the size and NULL.
+// of the table in bytes, whether row-level security applies, and the name of the stack. If no stack
+// has such a job, the result is one row whose name is NULL. The query reads only the first row of
+// each stack. If the table is larger than $1 bytes, it reads no rows, and the name is NULL.
 //
 // The name of a recursive query would hide a table of the same name. So the names in the WITH
 // clause contain a space, which a valid tableName cannot.
@@ -31,7 +31,8 @@ const listStacks = `
 			ORDER BY stack, claim_at LIMIT 1
 		) later
 	)
-	SELECT bytes, stack FROM "table size" LEFT JOIN "first rows" ON claim_at <= now()`
+	SELECT bytes, row_security_active('{table}'::regclass), stack
+	FROM "table size" LEFT JOIN "first rows" ON claim_at <= now()`
 
 // claimRows leases up to 128 rows of the stack $1 for $2 seconds, and stops after the row that
 // brings the batch to 4 MiB. It returns their IDs, and the end of the lease in Unix microseconds.

@@ -24,6 +24,9 @@ type table struct {
 	name      tableName
 	lease     time.Duration // how long a claim lasts; also the timeout of listStacks
 	sizeClass int           // the table had fewer than 4^sizeClass bytes at the last poll
+
+	hasRowSecurity    bool      // row-level security applied to the relay's role at the last poll
+	policiesCheckedAt time.Time // see checkPolicies
 }
 
 // claim is the lease of a batch.
@@ -79,7 +82,7 @@ func (t *table) listStacksIfSmall(ctx context.Context, maxBytes int64) (
 	defer rows.Close()
 	for rows.Next() {
 		var stack sql.NullString
-		if err := rows.Scan(&bytes, &stack); err != nil {
+		if err := rows.Scan(&bytes, &t.hasRowSecurity, &stack); err != nil {
 			return nil, 0, err
 		}
 		if stack.Valid {
