@@ -28,7 +28,7 @@ const slowLookup = 250 * time.Millisecond
 func lookupFor(given *http.Client) func(context.Context, string) ([]string, error) {
 	if given != nil && given.Transport != nil {
 		t, ok := given.Transport.(*http.Transport)
-		if !ok || t.DialContext != nil || t.DialTLSContext != nil {
+		if !ok || hasDialer(t) {
 			return nil
 		}
 	}

@@ -59,6 +59,7 @@ func newHTTP(given *http.Client) *http.Client {
 	default:
 		return h
 	}
+	adoptDeprecatedDialers(t)
 	if t.DialContext == nil {
 		t.DialContext = (&net.Dialer{}).DialContext
 	}
