@@ -10,7 +10,7 @@ from datetime import timedelta
 from unittest import mock
 
 import drystone
-from drystone import _cluster, _connection
+from drystone import _cluster, _upload
 from drystone._settings import read_settings
 from scripted import WAIT_SECONDS, TestCase, problem
 
@@ -124,7 +124,7 @@ class TLSTest(TestCase):
         node, ca = self.start_secure_node()
         queue = drystone.Queue(drystone.Client(node.address, ca=ca, token="sesame"), "mails")
         for method in ["send", "read"]:
-            for value in [1, 2 * _connection.CHUNK_BYTES * "x"]:
+            for value in [1, 2 * _upload.CHUNK_BYTES * "x"]:
                 with mock.patch.object(ssl.SSLSocket, method, interrupt_client(method)):
                     self.assert_hides_token(KeyboardInterrupt, lambda: queue.enqueue(value))
         self.assert_hides_token(ValueError, lambda: read_settings("a:1", "open sesame", "", ""))

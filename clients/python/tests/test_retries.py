@@ -8,10 +8,10 @@ import time
 from datetime import timedelta
 
 import drystone
-from drystone import _cluster, _connection
+from drystone import _cluster, _connection, _upload
 from scripted import HANG, LOSE, TestCase, problem, throw
 
-LARGE = "x" * (3 * _connection.CHUNK_BYTES)
+LARGE = "x" * (3 * _upload.CHUNK_BYTES)
 NO_LEADER = problem(503, "no_leader")
 FORBIDDEN = problem(403, "forbidden")
 UNKNOWN = problem(504, "outcome_unknown", "unknown")

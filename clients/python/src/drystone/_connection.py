@@ -15,11 +15,11 @@ from typing import Any
 
 from ._interrupt import Interrupt, InterruptibleReader
 from ._settings import Endpoint, Settings, load_tls
+from ._upload import CHUNK_BYTES, Upload
 
 MAX_IDLE_CONNECTIONS = 64  # for each endpoint
 MAX_IDLE_SECONDS = 50.0  # Many proxies and firewalls drop a connection after a minute.
 STATUS_PATH = "/v1/status"
-CHUNK_BYTES = 64 << 10  # A larger body is announced first, and then sent in chunks of this size.
 CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: ([0-9]{1,9})\r\n")
 
 
@@ -35,6 +35,7 @@ class Attempt:
     wait: float = 0.0  # the part of timeout in which the node may wait for a job
     interrupt: Interrupt | None = None  # ends the wait for the response with Interrupted
     has_begun_upload: bool = False  # The endpoint has asked for a large body.
+    has_begun_unasked: bool = False  # A large body has begun without that invitation.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
     was_bare: bool = False  # Of a request for the status: a proxy has removed its headers.
 
@@ -91,30 +92,48 @@ class Pool:
             endpoint: collections.deque() for endpoint in settings.endpoints
         }
         weakref.finalize(self, close_idle, self.idle)
+        self.without_expect: set[Endpoint] = set()  # A proxy there ignores or refuses Expect.
         self.tls_version = self.read_tls_version()
         uses_tls = any(endpoint.uses_tls for endpoint in settings.endpoints)
         self.tls = load_tls(settings) if uses_tls else None
 
     def send(self, endpoint: Endpoint, attempt: Attempt) -> tuple[int, bytes]:
         """Return the status and the body, or raise OSError, HTTPException or PlainRefusedError."""
+        expects = len(attempt.body) > CHUNK_BYTES and endpoint not in self.without_expect
+        status, content = self.send_once(endpoint, attempt, expects)
+        if expects and status == 417:
+            self.without_expect.add(endpoint)
+            attempt.may_have_arrived = False  # The proxy has not passed the request on.
+            return self.send_once(endpoint, attempt, expects=False)
+        if expects and status == 200 and not attempt.has_begun_upload:
+            self.without_expect.add(endpoint)  # Only the first large body waits in vain.
+        return status, content
+
+    def send_once(self, endpoint: Endpoint, attempt: Attempt, expects: bool) -> tuple[int, bytes]:
         sock = self.take(endpoint) or self.connect_checked(endpoint, attempt.timeout - attempt.wait)
         is_reusable = False
         try:
             sock.settimeout(attempt.timeout)
             source: Any = sock
-            if attempt.interrupt is not None:
-                source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
+            is_sent = True
+            if len(attempt.body) > CHUNK_BYTES:
+                source = self.upload(sock, endpoint, attempt, expects)
+                is_sent = source.is_complete
+            else:
+                attempt.may_have_arrived = True
+                sock.sendall(self.format_packet(endpoint, attempt, b"\r\n" + attempt.body))
+                if attempt.interrupt is not None:
+                    source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
             with http.client.HTTPResponse(source, method=attempt.method) as response:
-                self.write_request(sock, endpoint, attempt, response)
                 content = None if attempt.target == STATUS_PATH else read_plain_success(response)
                 if content is not None:
-                    is_reusable = True
+                    is_reusable = is_sent
                     return 200, content
                 response.begin()
                 attempt.was_bare = response.getheader("Drystone-Bare-Request") == "true"
                 content = response.read()
             # After an error, a load balancer should get the chance to choose another node.
-            is_reusable = response.status == 200 and not response.will_close
+            is_reusable = is_sent and response.status == 200 and not response.will_close
             return response.status, content
         finally:
             idle = self.idle[endpoint]
@@ -192,30 +211,23 @@ class Pool:
                 version.append((status.st_ino, status.st_mtime_ns, status.st_size))
         return version
 
-    def write_request(
-        self,
-        sock: socket.socket,
-        endpoint: Endpoint,
-        attempt: Attempt,
-        response: http.client.HTTPResponse,
-    ) -> None:
-        """Send the request, except for a large body that the endpoint refuses in advance.
-
-        HTTPConnection cannot wait for "100 Continue". Without that wait, a node that refuses a very
-        large value would reset the connection, and its reason would be lost.
-        """
-        body = attempt.body
-        if len(body) <= CHUNK_BYTES:
-            attempt.may_have_arrived = True
-            sock.sendall(self.format_packet(endpoint, attempt, b"\r\n" + body))
-            return
-
-        sock.sendall(self.format_packet(endpoint, attempt, b"Expect: 100-continue\r\n\r\n"))
-        if response.fp.peek().startswith(b"HTTP/1.1 100"):
-            attempt.has_begun_upload = True
-            for start in range(0, len(body), CHUNK_BYTES):  # The timeout applies to each chunk.
-                attempt.may_have_arrived = start + CHUNK_BYTES >= len(body)
-                sock.sendall(body[start:start + CHUNK_BYTES])
+    def upload(
+        self, sock: socket.socket, endpoint: Endpoint, attempt: Attempt, expects: bool
+    ) -> Upload:
+        """Send a request with a large body, and return the source of its response."""
+        upload = Upload(sock, attempt.timeout, attempt.interrupt)
+        rest = b"Expect: 100-continue\r\n\r\n" if expects else b"\r\n"
+        try:
+            sock.sendall(self.format_packet(endpoint, attempt, rest))
+            if expects:
+                upload.await_continue()
+            upload.send(attempt.body)
+            upload.await_response()
+        finally:
+            attempt.has_begun_upload = upload.was_invited
+            attempt.has_begun_unasked = upload.has_begun and not upload.was_invited
+            attempt.may_have_arrived = upload.may_have_arrived
+        return upload
 
     def format_packet(self, endpoint: Endpoint, attempt: Attempt, rest: bytes) -> Packet:
         """Return the request's line and headers, followed by rest. No variable gets the token."""
