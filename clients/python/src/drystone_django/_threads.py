@@ -9,7 +9,35 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
+from django.core.cache import caches
+
 from ._connections import close, thread_connections
+
+
+class ThreadContext(threading.local):
+    """The context variables of one thread. Of these, only its cache backends outlast a task.
+
+    Django keeps the language, the time zone and the cache backends in context variables, and each
+    new backend opens a connection.
+    """
+
+    def __init__(self) -> None:
+        self.context = contextvars.copy_context()
+        self.tasks_ended = 0  # identifies the task that the context belongs to
+
+    def run(self, call: Callable[[], object], tasks_ended: int) -> object:
+        if tasks_ended != self.tasks_ended:
+            backends = self.context.run(list_cache_backends)
+            self.context = contextvars.copy_context()
+            self.tasks_ended = tasks_ended
+            for alias, backend in backends.items():
+                self.context.run(caches.__setitem__, alias, backend)
+        return self.context.run(call)
+
+
+def list_cache_backends() -> dict[str, Any]:
+    """Return the backends that the current context has built. caches.all omits their aliases."""
+    return {alias: caches[alias] for alias in caches if hasattr(caches._connections, alias)}
 
 
 class TaskThreads(ThreadPoolExecutor):
@@ -19,6 +47,7 @@ class TaskThreads(ThreadPoolExecutor):
         super().__init__(thread_name_prefix="asyncio")
         self.lock = threading.Lock()
         self.tasks_ended = 0
+        self.context = ThreadContext()
         self.idle: dict[int, list[Any]] = {}  # the connections of each idle thread
 
     def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
@@ -29,7 +58,7 @@ class TaskThreads(ThreadPoolExecutor):
         with self.lock:
             self.idle.pop(threading.get_ident(), None)
         try:
-            return contextvars.copy_context().run(call)  # The thread keeps no language or zone.
+            return self.context.run(call, tasks_ended)
         finally:
             with self.lock:
                 if tasks_ended == self.tasks_ended:

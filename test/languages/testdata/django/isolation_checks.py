@@ -14,6 +14,7 @@ import django
 import django.test
 from asgiref.sync import sync_to_async
 from django.conf import settings
+from django.core.cache import caches
 from django.core.management import call_command
 from django.db import connection, transaction
 from django.tasks import signals, task
@@ -42,6 +43,12 @@ async def in_own_thread(step: int) -> None:
 @task
 async def in_pool(step: int) -> None:
     await asyncio.to_thread(steps[step])
+
+
+@task
+async def in_executor(step: int) -> None:
+    """Unlike asyncio.to_thread, this gives the function no copy of the task's context."""
+    await asyncio.get_running_loop().run_in_executor(None, steps[step])
 
 
 @task
@@ -186,6 +193,22 @@ class IsolationTest(unittest.TestCase):
         for first, second in itertools.product(KINDS, KINDS):
             work((first, activate), (second, look))
         self.assertEqual(seen, 9 * [(settings.LANGUAGE_CODE, settings.TIME_ZONE)])
+
+    def test_thread_of_the_executor_keeps_only_its_cache(self) -> None:
+        backends = set()
+        seen = set()
+
+        def use() -> None:
+            backends.add((threading.current_thread(), caches["default"]))
+            seen.add((translation.get_language(), timezone.get_current_timezone_name()))
+            translation.activate("de")
+            timezone.activate("Asia/Tokyo")
+
+        # There are more tasks than the executor has threads.
+        self.assertEqual(work(*40 * [(in_executor, use)]), 40 * ["SUCCESSFUL"])
+        self.assertEqual(seen, {(settings.LANGUAGE_CODE, settings.TIME_ZONE)})
+        self.assertEqual(len({thread for thread, _ in backends}), len(backends))
+        self.assertEqual(len({backend for _, backend in backends}), len(backends))
 
     @django.test.override_settings(TIME_ZONE="Without/Data")
     def test_task_needs_no_zone_data(self) -> None:
