@@ -12,7 +12,8 @@ import (
 func TestDjangoCommand(t *testing.T) {
 	t.Parallel()
 	needDjango(t)
-	for _, class := range []string{"Queues", "Processes", "Stop", "Mistakes", "Reload"} {
+	classes := []string{"Queues", "Processes", "Packaging", "Stop", "Mistakes", "Reload"}
+	for _, class := range classes {
 		t.Run(class, func(t *testing.T) {
 			t.Parallel()
 			p := newDjangoProject(t, startQueue(t).node.HTTP)

@@ -18,6 +18,7 @@ import threading
 import time
 import unittest.mock
 import urllib.request
+import zipapp
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,15 @@ from django.core.management import execute_from_command_line
 os.chdir(os.path.dirname(__file__))
 os.environ["DJANGO_SETTINGS_MODULE"] = "project_settings"
 execute_from_command_line(sys.argv)
+"""
+MAIN = """import os, sys
+from django.core.management import execute_from_command_line
+os.chdir(%r)
+os.environ["DJANGO_SETTINGS_MODULE"] = "project_settings"
+execute_from_command_line(sys.argv)
+"""
+LAUNCHER = """import runpy
+runpy.run_module("shop", run_name="__main__", alter_sys=True)
 """
 SETTINGS = """DEBUG = True
 INSTALLED_APPS = ["drystone_django"]
@@ -80,11 +90,12 @@ class CommandTest(unittest.TestCase):
 
     def start(self, *arguments: str, **options: Any) -> None:
         """Start the command in its own process group, outside the project's directory."""
-        script = f"{self.directory.name}/manage.py"
+        program = options.pop("program", [f"{self.directory.name}/manage.py"])
+        options.setdefault("cwd", self.directory.parent)
         with open(self.directory / "log", "w") as log:
             self.command = subprocess.Popen(
-                [sys.executable, *options.pop("flags", []), script, "drystone_work", *arguments],
-                cwd=self.directory.parent, stdout=log, stderr=log, process_group=0, **options,
+                [sys.executable, *program, "drystone_work", *arguments],
+                stdout=log, stderr=log, process_group=0, **options,
             )
         self.addCleanup(self.kill_group, self.command)
 
@@ -204,7 +215,8 @@ class ProcessesTest(CommandTest):
 
     def test_worker_has_the_options_of_python_and_may_start_processes(self) -> None:
         self.enqueue(self.bulk, "start_processes")
-        self.start(self.bulk, "--processes=1", "--until-empty", flags=["-O"])
+        program = ["-O", f"{self.directory.name}/manage.py"]
+        self.start(self.bulk, "--processes=1", "--until-empty", program=program)
         self.assert_exit(0)
         self.assertEqual(self.notes("started"), [["7", "0", "1"]])
 
@@ -218,6 +230,46 @@ class ProcessesTest(CommandTest):
         self.write("go")
         self.await_condition(lambda: read_status(orphan, "State") is None)
         self.assertNotIn("the next starts", self.read("log"))
+
+
+class PackagingTest(CommandTest):
+    """Each program changes its directory before the supervisor starts the workers."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.source = self.directory / "source"
+        self.source.mkdir()
+        for name in "command_tasks.py", "project_settings.py":
+            shutil.move(self.directory / name, self.source)
+        for name in "__main__.py", "shop.py":
+            self.write(f"source/{name}", MAIN % str(self.directory))
+
+    def assert_runs(self, cwd: Path, *program: str) -> None:
+        self.write("notes")
+        self.enqueue(self.bulk, "step", "a")
+        self.start(self.bulk, "--processes=1", "--until-empty", program=program, cwd=cwd)
+        self.await_condition(
+            lambda: self.command.poll() is not None or "the next starts" in self.read("log")
+        )
+        self.assertEqual(self.notes("step"), [["a", self.bulk]], self.read("log"))
+        self.assert_exit(0)
+
+    def test_archive(self) -> None:
+        archive = self.directory / "shop.pyz"
+        zipapp.create_archive(self.source, archive)
+        self.assert_runs(self.source, str(archive))
+        self.assert_runs(self.source, "../shop.pyz")
+
+    def test_archive_with_a_launcher(self) -> None:
+        self.write("source/__main__.py", LAUNCHER)
+        zipapp.create_archive(self.source, self.directory / "shop.pyz")
+        self.assert_runs(self.directory.parent, f"{self.directory.name}/shop.pyz")
+
+    def test_directory(self) -> None:
+        self.assert_runs(self.source, ".")
+
+    def test_module(self) -> None:
+        self.assert_runs(self.source, "-m", "shop")
 
 
 class StopTest(CommandTest):
