@@ -4,6 +4,8 @@ The program is a script, a module under -m, or a directory or an archive with a 
 launcher in an archive may have replaced both sys.argv[0] and the module __main__.
 """
 
+import contextlib
+import itertools
 import os
 import sys
 import sysconfig
@@ -22,10 +24,24 @@ def read_command_line() -> list[str]:
     return [sys.executable, *arguments]
 
 
+def read_environment() -> dict[str, str]:
+    """Return the environment, with the variables that the program has removed since its start.
+
+    A worker needs them too: pex removes PEX_MODULE, for example. Only Linux records them.
+    """
+    entries = []
+    with contextlib.suppress(OSError):
+        entries = os.fsdecode(Path("/proc/self/environ").read_bytes()).split("\0")
+    pairs = (entry.partition("=") for entry in entries)
+    initial = {name: value for name, separator, value in pairs if name and separator}
+    return initial | dict(os.environ)
+
+
 def is_module(arguments: list[str], position: int) -> bool:
-    """Report whether an argument follows -m, which may end a group of options such as -um."""
+    """Report whether an argument names a module, as in "-m shop", "-um shop" and "-mshop"."""
     option = arguments[position - 1] if position else ""
-    return option.startswith("-") and option.endswith("m")
+    follows_option = option.startswith("-") and option.endswith("m")
+    return follows_option or arguments[position].startswith("-m")
 
 
 def find_program(given: str) -> str:
@@ -51,6 +67,9 @@ def find_start_directory() -> str | None:
     position = len(arguments) - len(sys.argv)
     if spec is None or not spec.has_location or position < 0 or not is_module(arguments, position):
         return None
+    options = itertools.pairwise(["", *arguments[:position]])
+    if not all(word.startswith("-") or before in ("-W", "-X") for before, word in options):
+        return None  # The -m belongs to a launcher, as in "python shop.pex -m shop".
     root = str(Path(spec.origin).parents[spec.name.count(".")])
     # Only that directory and the entries of PYTHONPATH precede the standard library.
     library = sysconfig.get_path("stdlib")

@@ -44,8 +44,8 @@ os.chdir(%r)
 os.environ["DJANGO_SETTINGS_MODULE"] = "project_settings"
 execute_from_command_line(sys.argv)
 """
-LAUNCHER = """import runpy
-runpy.run_module("shop", run_name="__main__", alter_sys=True)
+LAUNCHER = """import os, runpy
+runpy.run_module(os.environ.pop("MODULE"), run_name="__main__", alter_sys=True)
 """
 SETTINGS = """DEBUG = True
 INSTALLED_APPS = ["drystone_django"]
@@ -262,6 +262,7 @@ class PackagingTest(CommandTest):
 
     def test_archive_with_a_launcher(self) -> None:
         self.write("source/__main__.py", LAUNCHER)
+        self.enterContext(unittest.mock.patch.dict(os.environ, MODULE="shop"))
         zipapp.create_archive(self.source, self.directory / "shop.pyz")
         self.assert_runs(self.directory.parent, f"{self.directory.name}/shop.pyz")
 
@@ -270,6 +271,7 @@ class PackagingTest(CommandTest):
 
     def test_module(self) -> None:
         self.assert_runs(self.source, "-m", "shop")
+        self.assert_runs(self.source, "-mshop")
 
 
 class StopTest(CommandTest):
