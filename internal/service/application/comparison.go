@@ -31,6 +31,8 @@ type comparisonStatus struct {
 	Hashing bool          // the hash is still being computed
 	Slow    bool          // copying the state blocks writes for slowCopyTime or longer
 	Tight   bool          // the heap has no space for a copy of the state
+
+	OnlyResults bool // the comparison was started with compareResults
 }
 
 // hashReport is the command by which a node reports the hash of its state. At identifies the
@@ -78,7 +80,7 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	majority := votes[commonest] > len(judges)/2
 	if majority || missing == 0 {
 		wasSplit := c.Split
-		c.Split = !majority
+		c.Split = !majority || wasSplit && m.comparesResults // equal results do not show equal states
 		m.logSplit(wasSplit)
 	}
 	own := m.comparedHash()
@@ -104,6 +106,7 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 	c := &m.Compared
 	*c = comparison{At: ctx.Op, Told: map[uint64]uint64{}, Split: c.Split}
 	m.stateHash = nil
+	m.comparesResults = onlyResults
 	switch {
 	case !ctx.Rules().ExactEncoding:
 		// A member may run drystone 0.2, which restores and hashes some states differently. So this
@@ -199,7 +202,8 @@ func (m *Machine) comparisonStatus() comparisonStatus {
 		comparison: m.Compared,
 		Slow: m.Exact && m.app.Hash == nil && m.app.Freeze == nil &&
 			m.copyTime() >= slowCopyTime,
-		Tight: m.heapTight,
+		Tight:       m.heapTight,
+		OnlyResults: m.comparesResults,
 	}
 	if s := m.stateHash; s != nil {
 		if s.state != nil {

@@ -31,6 +31,8 @@ type Machine struct {
 	heapTight    bool                 // see SetHeapTight
 	fatal        error                // why this node must stop, or nil
 
+	comparesResults bool // the current comparison was started with compareResults
+
 	// previousCheckpointTime is how long the checkpoint before the current one took to make.
 	previousCheckpointTime time.Duration
 }

@@ -2,6 +2,7 @@ package application
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -71,12 +72,18 @@ func (m *Machine) checkReplay() {
 // snapshotMark returns the verdict on the replay, for the header of a snapshot. The snapshot
 // replaces the entries of the recorded comparison. Without the mark, the node's next start and
 // each follower that receives the snapshot would take the state for correct.
-func (m *Machine) snapshotMark() uint64 {
-	if !m.replayed.marksSnapshots {
-		return 0
-	}
+//
+// An older cluster version has no mark. There, snapshotMark returns an error while another member
+// may have the recorded state.
+func (m *Machine) snapshotMark() (differsAt uint64, err error) {
 	m.checkReplay()
-	return m.instance.replay.differsAt.Load()
+	switch {
+	case m.replayed.marksSnapshots:
+		return m.instance.replay.differsAt.Load(), nil
+	case m.instance.replay.refusesClients():
+		return 0, errors.New("the node's replay of its log has given a wrong state")
+	}
+	return 0, nil
 }
 
 // restoreMark replaces the verdict on the replay with that of a restored snapshot.

@@ -2,8 +2,10 @@ package application
 
 import (
 	"context"
+	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
@@ -26,6 +28,10 @@ func TestReplayMarkInSnapshot(t *testing.T) {
 		api.ReplayVerdictsSince - 1: false, api.ReplayVerdictsSince: true,
 	} {
 		m, _ := replayDifferently(version)
+		if _, err := m.Snapshot().WriteTo(io.Discard); (err == nil) != want {
+			t.Errorf("version %d: beside a correct member, a snapshot returns %v", version, err)
+		}
+		m.instance.replay.lostAt.Store(m.instance.replay.differsAt.Load())
 		restored := m.app.NewMachine()
 		if err := restored.Restore(snapshotOf(t, m)); err != nil {
 			t.Fatal(err)
@@ -74,4 +80,25 @@ func TestReplayProbeNeedsNoCopy(t *testing.T) {
 			t.Error("the correct member has no hash to report")
 		}
 	})
+}
+
+// A probe neither ends a split, nor replaces the next comparison of whole states.
+func TestReplayProbeHidesNothing(t *testing.T) {
+	m, _, ctx := shopAt(api.ClusterVersion)
+	ctx.Op++
+	m.Compared.Split = true
+	m.Apply(ctx, compareResults.command())
+	for _, node := range []uint64{1, 2} {
+		m.Apply(ctx, hashReport{node, ctx.Op, m.comparedHash()}.command())
+	}
+	if !m.Diverged() {
+		t.Error("equal results have ended the split")
+	}
+	m.Compared.Split = false
+	schedule := comparisonSchedule{interval: time.Second}
+	schedule.observe(m.comparisonStatus(), time.Now())
+	if start, isDue := schedule.next(m.comparisonStatus(), 3, time.Now()); !isDue ||
+		start != (hashReport{}) {
+		t.Errorf("after a probe, the leader starts %v: %v", start, isDue)
+	}
 }

@@ -37,7 +37,7 @@ func (s *comparisonSchedule) observe(c comparisonStatus, now time.Time) {
 		if c.Took > 0 {
 			s.started = now
 		}
-		s.owesState = c.Slow && c.Took == 0
+		s.owesState = c.OnlyResults || c.Slow && c.Took == 0
 	}
 	if c.Took > 0 {
 		s.at = c.At

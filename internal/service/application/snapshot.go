@@ -42,7 +42,11 @@ type snapshot struct {
 // while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
-	h.ReplayDiffersAt = m.snapshotMark()
+	mark, err := m.snapshotMark()
+	if err != nil {
+		return &snapshot{state: failedView{err}}
+	}
+	h.ReplayDiffersAt = mark
 	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
 }
 
