@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/child"
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
@@ -54,7 +55,8 @@ command dies of Ctrl-C, so does this process. Ctrl-Z has no effect.
 
 The exit status is the command's, or 128 plus the signal that killed it, or:
   1    the lock was not acquired, and the command did not run
-  3    the lock was lost, and the command was stopped
+  3    the lock was lost and the command was stopped, or the command exited with
+       0 and left processes that had to be stopped
   126  the command cannot be started; 127 if it does not exist`,
 		Example: `  drystone lock migrate -- ./migrate.sh
   drystone lock migrate --wait 0 -- ./migrate.sh`,
@@ -108,6 +110,8 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 					ran, err = true, runLocked(l, child.Command{
 						Args: args[1:], Env: env, Signals: signals, TTL: o.TTL, Grace: grace,
 						OnLeftovers: func() { logLine{Message: formatLeftovers("the command", grace)}.print(c, g) },
+
+						AllowLeftovers: allowsLeftovers(c),
 					})
 				}
 				if failed := l.Unlock(); failed != nil && !errors.Is(err, client.ErrLockLost) {
@@ -177,6 +181,13 @@ func lockedCommandFailure(name string, err error) error {
 	}
 	if err == nil || err == context.Canceled {
 		return acquireFailure(name, err)
+	}
+	if err == child.ErrLeftovers {
+		return &cli.Failure{
+			Status: cli.ExitUnknown, Text: fmt.Sprintf("lock %q: %v", name, err),
+			Next: "They may have done part of their work. Check that before you run the command again. " +
+				words.Capitalize(leftoversAdvice) + ".",
+		}
 	}
 	return &cli.Failure{
 		Status: cli.ExitUnknown, Text: fmt.Sprintf("lock %q: %v", name, err),

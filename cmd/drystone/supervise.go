@@ -19,10 +19,11 @@ import (
 
 // These paragraphs are in the help of both lock and work.
 const (
-	childProcessesHelp = `Processes that the command leaves behind are stopped after --grace. End a script
-with "wait" if they must finish, and start a daemon with setsid. If this process
-is killed, the command's process group dies with it, but other groups survive:
-in a script, use "timeout --foreground" instead of "timeout".`
+	childProcessesHelp = `Processes that the command leaves behind are stopped after --grace. That is a
+failure even if the command has exited with 0, unless you give --grace. End a
+script with "wait" if they must finish, and start a daemon with setsid. If this
+process is killed, the command's process group dies with it, but other groups
+survive: in a script, use "timeout --foreground" instead of "timeout".`
 
 	childClusterHelp = `If the command calls drystone, it reaches the same cluster, with the same token
 and TLS files. To direct those calls to a second cluster, give the first in
@@ -64,9 +65,15 @@ func checkTTL(flag string, ttl time.Duration) error {
 
 func addGraceFlag(c *cobra.Command, grace *time.Duration) {
 	c.Flags().DurationVar(grace, "grace", 3*time.Second,
-		"how long child processes may keep running after the command exits; also the time "+
-			"between SIGTERM and SIGKILL")
+		"how long child processes may keep running after the command exits; if given, stopping "+
+			"them is not a failure; also the time between SIGTERM and SIGKILL")
 }
+
+// allowsLeftovers reports whether the user has accepted, by giving --grace, that a command's
+// remaining processes are stopped.
+func allowsLeftovers(c *cobra.Command) bool { return c.Flags().Changed("grace") }
+
+const leftoversAdvice = `end the script with "wait", or give --grace if they need not finish`
 
 func formatLeftovers(subject string, grace time.Duration) string {
 	return fmt.Sprintf("warning: %s left processes running, which were ended (--grace %v); "+

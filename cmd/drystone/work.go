@@ -54,6 +54,9 @@ instead.
 
 ` + childProcessesHelp + `
 
+A job that fails because of such processes becomes a dead letter at once. With
+--max-deliveries 0, it is retried.
+
 A job can write to /dev/tty, but it fails if it reads from the terminal. So does
 a dash script with "set -m", if the worker runs in a terminal.
 
@@ -93,6 +96,7 @@ then pass --endpoints to "drystone ack".`,
 					o.Drain = interrupted.Done()
 					r.options = o
 					r.program = program
+					r.allowLeftovers = allowsLeftovers(c)
 					r.env = commandEnvironment(c, g, cl)
 					r.log = func(l logLine) { l.print(c, g) }
 					if ready := systemd.TakeReadiness(); ready != nil {

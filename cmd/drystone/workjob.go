@@ -33,6 +33,8 @@ type jobRunner struct {
 	recordStderr bool
 	deadStatuses []int
 	log          func(logLine)
+	// allowLeftovers is child.Command.AllowLeftovers.
+	allowLeftovers bool
 	// lastNotice is when a transient failure to start the command was last logged, as Unix time in
 	// units of 10 s. It limits the log to one such line in each 10 s.
 	lastNotice atomic.Int64
@@ -67,7 +69,7 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 			lease,
 			fmt.Sprint("DRYSTONE_JOB_DELIVERIES=", j.Deliveries),
 		}, r.env.Variables()...),
-		Mark: lease,
+		Mark: lease, AllowLeftovers: r.allowLeftovers,
 	}
 	var stderr outputTail
 	if r.recordStderr {
@@ -94,6 +96,13 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 		return client.GiveUp(stderr.addTo(err))
 	case exit != nil:
 		return stderr.addTo(err)
+	case err == child.ErrLeftovers:
+		err = stderr.addTo(fmt.Errorf("%w; %s", err, leftoversAdvice))
+		// A retry would probably be stopped in the same way, and would repeat the work that is done. But
+		// a worker without a limit of deliveries must never skip a job.
+		if r.options.MaxDeliveries > 0 {
+			return client.GiveUp(err)
+		}
 	case err == context.DeadlineExceeded:
 		return stderr.addTo(fmt.Errorf("stopped after the --job-timeout of %v", r.options.JobTimeout))
 	}

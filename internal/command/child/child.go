@@ -52,9 +52,17 @@ type Command struct {
 	// Grace is how long the remaining processes may run after the command has exited, before they get
 	// SIGTERM. It is also the longest time between any SIGTERM and SIGKILL.
 	Grace time.Duration
-	// OnLeftovers is called if Run had to stop processes that remained after the command's exit.
+	// AllowLeftovers lets a command succeed although Run had to stop its leftovers.
+	AllowLeftovers bool
+	// OnLeftovers is called if Run had to stop processes that remained after the command's exit,
+	// unless Run reports that by returning ErrLeftovers.
 	OnLeftovers func()
 }
+
+// ErrLeftovers means that the command exited with status 0, and Run had to stop its leftovers. A
+// part of the command's work may therefore be unfinished.
+var ErrLeftovers = errors.New(
+	"the command exited with status 0, but left processes running, which were stopped")
 
 // StartError means that the program could not be started.
 type StartError struct {
@@ -130,8 +138,8 @@ func Find(program string) (string, error) {
 }
 
 // Run runs the command, and returns when all its processes have ended. The error is a
-// *StartError or an *ExitError, or else the reason for which Run stopped the command: usually the
-// context.Cause of ctx.
+// *StartError, an *ExitError or ErrLeftovers, or else the reason for which Run stopped the command:
+// usually the context.Cause of ctx.
 func (c *Command) Run(ctx context.Context) error {
 	path, err := Find(c.Args[0])
 	if err != nil {
@@ -159,11 +167,17 @@ func (c *Command) Run(ctx context.Context) error {
 		if c.awaitLeftovers(ctx, g) {
 			return err
 		}
-		defer c.OnLeftovers() // deferred until after g.end, because logging can block
 		// If ctx was cancelled while the leftovers ran, report that. Do not report an expired deadline,
 		// because the command itself exited in time.
 		if ctx.Err() == context.Canceled {
 			err = context.Cause(ctx)
+		}
+		switch {
+		case g.hasOnlyZombies(): // all leftovers have finished by themselves
+		case err == nil && !c.AllowLeftovers:
+			err = ErrLeftovers
+		default:
+			defer c.OnLeftovers() // deferred until after g.end, because logging can block
 		}
 	}
 	began := time.Now()

@@ -157,6 +157,26 @@ func descendantGroups() (ids []int) {
 	return ids
 }
 
+// hasOnlyZombies reports whether the command's remaining processes have all exited, and only keep
+// their groups alive because nothing has reaped them. This process cannot reap a child of a daemon.
+func (g *group) hasOnlyZombies() bool {
+	g.discover()
+	reapMu.Lock()
+	defer reapMu.Unlock()
+	zombies := 0
+	for _, pid := range processIDs() {
+		id, err := unix.Getpgid(pid)
+		if err != nil || !slices.Contains(g.live, id) && !slices.Contains(g.live, -pid) {
+			continue
+		}
+		if s, _ := statOf(pid); !s.isZombie {
+			return false
+		}
+		zombies++
+	}
+	return zombies > 0 // with none, /proc may hide the processes
+}
+
 // hasChildren reports whether this process has a child. Without one, it has no descendant.
 func hasChildren() bool {
 	const peek = unix.WEXITED | unix.WNOHANG | unix.WNOWAIT

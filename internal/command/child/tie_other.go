@@ -21,6 +21,9 @@ func (g *group) track(*syscall.SysProcAttr, bool) error {
 	return nil
 }
 
+// hasOnlyZombies reports false, because this package can read a process's state only on Linux.
+func (g *group) hasOnlyZombies() bool { return false }
+
 // startTied starts a command whose group is killed if this process dies before it calls close. If
 // input or stderr is not nil, it replaces the standard input or error.
 func (g *group) startTied(cmd *exec.Cmd, input, stderr *os.File) (err error) {

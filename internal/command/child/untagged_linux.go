@@ -90,21 +90,24 @@ func (g *group) ownsOrphan(pid int, s processStat) bool {
 	return isRunning && start <= s.start
 }
 
-// processStat has the fields of /proc/PID/stat that identify a process's job.
+// processStat has the fields of /proc/PID/stat that identify a process's job, and its state.
 type processStat struct {
 	parent, group int
 	start         uint64 // the start time, in ticks since boot
+	isZombie      bool   // all threads have exited, but the parent has not reaped the process
 }
 
 func statOf(pid int) (s processStat, exists bool) {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // PID (NAME) STATE PARENT GROUP …
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	const parent, group, start = 1, 2, 19
+	const state, parent, group, threads, start = 0, 1, 2, 17, 19
 	if len(fields) <= start {
 		return s, false
 	}
 	s.parent, _ = strconv.Atoi(string(fields[parent]))
 	s.group, _ = strconv.Atoi(string(fields[group]))
 	s.start, _ = strconv.ParseUint(string(fields[start]), 10, 64)
+	// The state is that of the main thread, which other threads can outlive.
+	s.isZombie = string(fields[state]) == "Z" && string(fields[threads]) == "1"
 	return s, true
 }
