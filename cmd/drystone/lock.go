@@ -35,7 +35,8 @@ func newLockCommand(g *cli.Globals) *cobra.Command {
 is the key NAME, with a TTL that is renewed while the command runs.
 
 A lock only keeps runs from overlapping: each caller runs COMMAND in its turn.
-To run a job once for several machines, push it to a queue with --key.
+To run a job once for several machines, push it to a queue with --unique and
+--keep.
 
 The command's environment has DRYSTONE_FENCING_TOKEN, a number that rises from
 holder to holder, and DRYSTONE_LOCK_VALUE, the key's value, for the condition of

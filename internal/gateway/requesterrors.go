@@ -61,8 +61,7 @@ var requestErrors = Table{{
 	Cause: "The body is sent as application/json, but it is malformed, is not UTF-8, has a " +
 		"duplicate field, has trailing data, or has a field of the wrong type.",
 	Effect: NoEffect,
-	Next: "Fix the body at the byte that the message names. To store the body's bytes " +
-		"unchanged, omit the Content-Type.",
+	Next:   "Fix the body at the byte that the message names.",
 }, {
 	Code: CodeUnknownField, Statuses: []int{400}, Outcomes: notApplied,
 	Title: "Unknown field in the body",

@@ -96,6 +96,30 @@ func TestBadTransactions(t *testing.T) {
 	}
 }
 
+// The advice in a refusal is that of the step's own operation, wherever the step has its "do".
+func TestTransactionAdvice(t *testing.T) {
+	f := apitest.Start(t)
+	const putFields = "this object accepts do, key, value, ttl,"
+	for step, want := range map[string]string{
+		`{"do":"put","key":"a","value":"1","ttl_ms":5}`:       putFields,
+		`{"x":{"do":["}",{}]},"y":null,"do":"put","key":"a"}`: putFields,
+		`{"do":"push","stack":"a","value":{"to":"anna"}}`:     "encode it as a string",
+		`{"values":[{"to":"anna"}],"stack":"a","do":"push"}`:  "encode it as a string",
+		`{"do":"pop","stack":"a","count":{}}`:                 "count must be a number",
+		`{"do":"pop","stack":"a" "count":1}`:                  "expected a comma",
+		`{"do":"pop","stack":"a","do":"put"}`:                 "given twice",
+		`{"do":"get","kye":"a"}`:                              "must name its object in the field",
+		`{"do":null}`:                                         "do is null",
+		`{"op":"put","key":"a","value":"1"}`:                  "The step has no",
+	} {
+		a := f.JSON("POST", "/v1/txn", `{"then":[`+step+`]}`)
+		isMisleading := strings.Contains(a.Body, "Content-Type") || strings.Contains(a.Body, "lease_ms")
+		if a.Status != 400 || !strings.Contains(a.Body, want) || isMisleading {
+			t.Errorf("%s: %d %s", step, a.Status, a.Body)
+		}
+	}
+}
+
 func TestTransactionWithoutABody(t *testing.T) {
 	f := apitest.Start(t)
 	f.Call("POST", "/v1/txn", nil).WantProblem(t, 400, "empty_body", "not_applied")

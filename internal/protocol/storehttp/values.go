@@ -40,9 +40,11 @@ func (q *parsedRequest) readValues() bool {
 		e = q.noValueError()
 	}
 	// The client may have meant to store the JSON document itself, so explain how to do that. This is
-	// possible even if a field of the document has the name of an option. The error bad_json needs no
-	// such advice, because its standard text has it.
-	if e.Code == gateway.CodeUnknownField || e.Code == gateway.CodeBadRequest && len(q.values) == 0 {
+	// possible even if a field of the document has the name of an option.
+	switch {
+	case e.Code == gateway.CodeBadJSON:
+		e = e.Advise(e.Next + " To store the body's bytes unchanged, omit the Content-Type.")
+	case e.Code == gateway.CodeUnknownField, e.Code == gateway.CodeBadRequest && len(q.values) == 0:
 		e = e.Advise(q.rawJSONAdvice())
 	}
 	return q.Fail(e)

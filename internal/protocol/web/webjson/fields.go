@@ -26,7 +26,7 @@ func String(name string, dst *string) Field {
 // so that a SingleString field and a Strings field can write to the same variable.
 func SingleString(name string, dst *[][]byte) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
-		s, e := r.string("a string")
+		s, e := r.storedValue()
 		*dst = [][]byte{s}
 		return e
 	}}
@@ -40,11 +40,21 @@ func Strings(name string, dst *[][]byte, limit int) Field {
 			if len(*dst) == limit {
 				return TooManyValues(limit)
 			}
-			s, e := r.string("a string")
+			s, e := r.storedValue()
 			*dst = append(*dst, s)
 			return e
 		})
 	}}
+}
+
+// storedValue reads a string that is a value for the store. A client may well send a job as an
+// object instead, so the error for that shows the form that works.
+func (r *Reader) storedValue() ([]byte, *gateway.Error) {
+	if r.peek() == '{' {
+		return nil, r.syntaxError(`expected a string in double quotes. To store an object, encode ` +
+			`it as a string, such as "{\"id\":7}".`)
+	}
+	return r.string("a string")
 }
 
 // TooManyValues returns the error for a request with more than limit values.

@@ -131,7 +131,6 @@ func TestJSONNull(t *testing.T) {
 	object := func(r *Reader) *gateway.Error { return r.Object() }
 	arrays := []Field{
 		Strings("a", new([][]byte), 9), Uints("a", new([]uint64), 9),
-		{"a", func(r *Reader) *gateway.Error { return r.Skip(9) }},
 		{"a", func(r *Reader) *gateway.Error {
 			return r.Array("objects", func() *gateway.Error { return object(r) })
 		}},

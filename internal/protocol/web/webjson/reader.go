@@ -109,15 +109,23 @@ func (r *Reader) Object(fields ...Field) *gateway.Error {
 		if e := r.expect(':', "a colon"); e != nil {
 			return e
 		}
-		r.skipSpace()
-		value := *r
-		if e := fields[i].Read(r); e != nil {
-			return value.explainNull(e, fields[i].Name+" is null. Give it a value, or omit the field.")
+		if e := r.Field(fields[i]); e != nil {
+			return e
 		}
 		if done, e := r.next('}'); done || e != nil {
 			return e
 		}
 	}
+}
+
+// Field reads the value at r as that of the field f.
+func (r *Reader) Field(f Field) *gateway.Error {
+	r.skipSpace()
+	value := *r
+	if e := f.Read(r); e != nil {
+		return value.explainNull(e, f.Name+" is null. Give it a value, or omit the field.")
+	}
+	return nil
 }
 
 func unknownField(name string, fields []Field) *gateway.Error {
@@ -154,19 +162,58 @@ func (r *Reader) Array(expected string, item func() *gateway.Error) *gateway.Err
 	}
 }
 
-// Skip passes over a string, number, boolean, or array of at most limit strings.
-func (r *Reader) Skip(limit int) (e *gateway.Error) {
-	switch c := r.peek(); {
-	case c == '[':
-		e = Strings("", new([][]byte), limit).Read(r)
-	case c == 't' || c == 'f':
-		_, e = r.boolean("the value")
-	case isNumeral(c):
-		r.numeral()
-	default:
-		_, e = r.string("a value")
+// Members passes over an object, and calls visit with the name of each field and a reader at its
+// value. It is for looking ahead: it checks little, so the caller must then read the object.
+func (r *Reader) Members(visit func(name []byte, value Reader) *gateway.Error) *gateway.Error {
+	if e := r.expect('{', "an object, such as {…}"); e != nil {
+		return e
 	}
-	return e
+	if r.skipSpace(); r.peek() == '}' {
+		r.pos++
+		return nil
+	}
+	for {
+		r.skipSpace()
+		name, e := r.string("a field name")
+		if e != nil {
+			return e
+		}
+		if e := r.expect(':', "a colon"); e != nil {
+			return e
+		}
+		if e := visit(name, *r); e != nil {
+			return e
+		}
+		if e := r.skipValue(); e != nil {
+			return e
+		}
+		if done, e := r.next('}'); done || e != nil {
+			return e
+		}
+	}
+}
+
+// skipValue passes over a value of any type and depth. It checks only the value's strings.
+func (r *Reader) skipValue() *gateway.Error {
+	r.skipSpace()
+	for depth := 0; r.pos < len(r.data); {
+		c := r.peek()
+		switch {
+		case c == '"':
+			if _, e := r.string("a string"); e != nil || depth == 0 {
+				return e
+			}
+			continue
+		case c == '{' || c == '[':
+			depth++
+		case depth == 0 && strings.IndexByte(",}] \t\r\n", c) >= 0:
+			return nil
+		case c == '}' || c == ']':
+			depth--
+		}
+		r.pos++
+	}
+	return nil
 }
 
 // next consumes a comma, or the end of an object or array, and reports whether it was the end.
