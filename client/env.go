@@ -131,7 +131,10 @@ func readPEM(path string) ([]byte, error) {
 		return nil, e.Err
 	}
 	defer file.Close()
-	raw, err := io.ReadAll(io.LimitReader(file, maxPEMBytes))
+	raw, err := io.ReadAll(io.LimitReader(file, maxPEMBytes+1))
+	if len(raw) > maxPEMBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB", maxPEMBytes>>20)
+	}
 	raw = slices.DeleteFunc(raw, func(b byte) bool { return b == 0 || b > '~' })
 	text := strings.NewReplacer("\r", "\n", "-----BEGIN", "\n-----BEGIN").Replace(string(raw))
 	var clean []byte

@@ -64,6 +64,7 @@ func TestOptionsFromEnvNamesTheInvalidVariable(t *testing.T) {
 		{"ENDPOINTS", "db1"}, {"ENDPOINTS", "redis://db1:1"}, {"TOKEN", "secret word"},
 		{"CA", t.TempDir()}, {"CA", savePEM(t, t.TempDir(), "")},
 		{"CA", savePEM(t, t.TempDir(), valid+valid[:80])},
+		{"CA", savePEM(t, t.TempDir(), valid+strings.Repeat(" ", maxPEMBytes))},
 		{"CLIENT_CERT", savePEM(t, t.TempDir(), withoutKey)},
 	} {
 		setVariables(t, map[string]string{invalid[0]: invalid[1]})

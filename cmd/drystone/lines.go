@@ -7,6 +7,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // delimiter is the byte that separates values in a stream: a newline, or NUL with the flag -0.
@@ -23,7 +24,9 @@ func (e *delimiter) byte() byte {
 	return '\n'
 }
 
-// values reads delimited values from standard input. The final delimiter is optional.
+// values reads delimited values from standard input. The final delimiter is optional. It returns at
+// most one value more than a push may have. That is enough for the node to refuse the push, and
+// millions of short values would take many times the memory of their input.
 func (e *delimiter) values(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
 	read := readTextLines
 	if e.null {
@@ -41,11 +44,18 @@ func (e *delimiter) values(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
 
 // readNulTerminated splits standard input at NUL bytes, and leaves the values unchanged.
 func readNulTerminated(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
-	stream, err := g.Value(c, "-")
+	stream, err := g.Request(c, "-")
 	if len(stream) == 0 {
 		return nil, err
 	}
-	return bytes.Split(bytes.TrimSuffix(stream, []byte{0}), []byte{0}), nil
+	var values [][]byte
+	for value := range bytes.SplitSeq(bytes.TrimSuffix(stream, []byte{0}), []byte{0}) {
+		if len(values) > rules.MaxValues {
+			break
+		}
+		values = append(values, value)
+	}
+	return values, nil
 }
 
 // readTextLines splits standard input at LF, CRLF or CR, and skips blank lines. It accepts UTF-16
@@ -57,6 +67,9 @@ func readTextLines(g *cli.Globals, c *cobra.Command) (lines [][]byte, err error)
 	}
 	empty := 0
 	for line := range bytes.Lines(text) {
+		if len(lines) > rules.MaxValues {
+			return lines, nil
+		}
 		if len(bytes.TrimSpace(line)) > 0 {
 			lines = append(lines, bytes.TrimRight(line, "\r\n"))
 		} else {

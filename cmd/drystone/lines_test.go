@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -49,6 +50,39 @@ func TestTooManyLinesAdviseParts(t *testing.T) {
 		if status != 1 || !strings.Contains(out.String(), c.want) ||
 			!strings.Contains(out.String(), " push "+c.flag+` -- 'my jobs' <"$p"`) {
 			t.Errorf("%s: exit %d, %s", c.flag, status, out.String())
+		}
+	}
+}
+
+// A push of several values and a transaction have the limit of a request, not that of one value.
+func TestLimitsOfStandardInput(t *testing.T) {
+	t.Setenv("DRYSTONE_ENDPOINTS", fakeNode(t, 1, "127.0.0.1:2", "127.0.0.1:3"))
+	value := strings.Repeat("x", 600_000)
+	put := `{"do":"put","key":"k","value":"` + value + `"}`
+	const tooLarge = "the limit of a request, which derives from max_value_bytes, is 6356992"
+	for _, c := range []struct{ command, stdin, want string }{
+		{"push a --lines", value + "\n" + value, "2\n"},
+		{"push b -0", value + "\x00" + value, "2\n"},
+		{"txn -", `{"then":[` + put + "," + put + `]}`, "r"},
+		{"push c -", value + value, "drystone: Standard input is too large: more than 1048576 bytes"},
+		{"push c --lines", value + value, "drystone: The value has"},
+	} {
+		var out bytes.Buffer
+		command.Run(app, strings.Fields(c.command), strings.NewReader(c.stdin), &out, &out)
+		if !strings.HasPrefix(out.String(), c.want) {
+			t.Errorf("%s: %.200q, not %q", c.command, out.String(), c.want)
+		}
+	}
+	endless, err := os.Open("/dev/zero")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer endless.Close()
+	for _, line := range []string{"push c --lines", "push c -0", "txn -"} {
+		var out bytes.Buffer
+		status := command.Run(app, strings.Fields(line), endless, &out, &out)
+		if status != 1 || !strings.Contains(out.String(), tooLarge) {
+			t.Errorf("%s: exit %d, %.200q", line, status, out.String())
 		}
 	}
 }

@@ -101,8 +101,8 @@ group's retries, so the group runs in order.`,
 				return err
 			}
 			if unique != "" && len(values) != 1 {
-				return cli.Usagef("--unique names exactly one value, and %d were given: push each "+
-					"with a name of its own", len(values))
+				return cli.Usagef("--unique names exactly one value, and several were given: push " +
+					"each with a name of its own")
 			}
 			o.WriteOptions, o.MustExist = g.Write(), mustExist
 			if bottom {

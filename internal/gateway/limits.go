@@ -40,7 +40,8 @@ const (
 	jsonOverhead = 64 << 10
 )
 
-func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
+// MaxBytes returns the maximum size of a request body for a setting max_value_bytes.
+func (e Encoding) MaxBytes(maxValueBytes uint64) uint64 {
 	maxValueBytes = min(maxValueBytes, 1<<48) // so that the product cannot overflow
 	switch e {
 	case Raw:
@@ -48,7 +49,7 @@ func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 	case Binary:
 		return api.MaxRequestBytes
 	case Command:
-		return (JSON.maxBytes(maxValueBytes) - uint64(len(`""`))) / 4 * 3
+		return (JSON.MaxBytes(maxValueBytes) - uint64(len(`""`))) / 4 * 3
 	}
 	return jsonGrowth*maxValueBytes + jsonOverhead
 }
@@ -58,8 +59,8 @@ func (e Encoding) maxBytes(maxValueBytes uint64) uint64 {
 // reported as too large. An outdated, higher copy is harmless, because the state machine also
 // refuses oversized values.
 func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
-	if limit = e.maxBytes(g.cachedValueLimit()); size > limit {
-		limit = e.maxBytes(g.refreshValueLimit())
+	if limit = e.MaxBytes(g.cachedValueLimit()); size > limit {
+		limit = e.MaxBytes(g.refreshValueLimit())
 	}
 	return limit, size <= limit
 }

@@ -3,16 +3,16 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"os"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/node"
 )
 
@@ -31,33 +31,41 @@ func (g *Globals) maxValueBytes() int64 {
 	return node.MaxValueBytes
 }
 
-// stdinValue returns all of standard input, byte for byte. It fails as soon as the input is known
-// to exceed limit, without reading the rest.
-func (g *Globals) stdinValue(in io.Reader, limit int64) ([]byte, error) {
-	over := func(size string) error {
-		e, _ := g.App.API.Explain("value_too_large")
-		return g.CallFailure(&client.Error{
-			Code: string(e.Code), Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
-			Detail: fmt.Sprintf("Standard input is too large: %s bytes, and max_value_bytes is %d.",
-				size, limit),
-			RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
-		})
+// readStdin returns all of standard input, byte for byte, which must fit a request body of the
+// given encoding. It fails as soon as the input is known to be larger, without reading the rest.
+func (g *Globals) readStdin(c *cobra.Command, encoding gateway.Encoding) ([]byte, error) {
+	if g.stdin {
+		return nil, Usagef(`"-" is given twice, but standard input can be read only once`)
 	}
-	if f, ok := in.(*os.File); ok {
-		info, err := f.Stat()
-		at, unknown := f.Seek(0, io.SeekCurrent)
-		if err == nil && unknown == nil && info.Mode().IsRegular() && info.Size()-at > limit {
-			return nil, over(strconv.FormatInt(info.Size()-at, 10))
-		}
+	g.stdin = true
+	limit := encoding.MaxBytes(uint64(g.maxValueBytes()))
+	content, err := input.Read(c.InOrStdin(), int64(limit))
+	if e, ok := errors.AsType[*input.TooLargeError](err); ok {
+		return nil, g.stdinTooLarge(e, encoding)
 	}
-	value, err := io.ReadAll(io.LimitReader(in, limit+1))
 	if err != nil {
 		return nil, Errorf("cannot read standard input: %s", words.Cause(err))
 	}
-	if int64(len(value)) > limit {
-		return nil, over("more than " + strconv.FormatInt(limit, 10))
+	return content, nil
+}
+
+// stdinTooLarge returns the failure that a node's refusal of the input would cause.
+func (g *Globals) stdinTooLarge(tooLarge *input.TooLargeError, encoding gateway.Encoding) error {
+	size := fmt.Sprint("more than ", tooLarge.Limit)
+	if tooLarge.Size > 0 {
+		size = fmt.Sprint(tooLarge.Size)
 	}
-	return value, nil
+	limit := "max_value_bytes is"
+	if encoding == gateway.JSON {
+		limit = "the limit of a request, which derives from max_value_bytes, is"
+	}
+	e, _ := g.App.API.Explain("value_too_large")
+	return g.CallFailure(&client.Error{
+		Code: string(e.Code), Title: e.Title, Outcome: client.OutcomeNotApplied, RetrySafe: true,
+		Detail: fmt.Sprintf("Standard input is too large: %s bytes, and %s %d.", size, limit,
+			tooLarge.Limit),
+		RequestID: cmp.Or(g.key, client.NewKey()), Next: e.Next,
+	})
 }
 
 // Values returns the arguments as values; "-" means standard input. It fetches the cluster's size
@@ -69,11 +77,7 @@ func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 			values = append(values, []byte(a))
 			continue
 		}
-		if g.stdin {
-			return nil, Usagef(`"-" is given twice, but standard input can be read only once`)
-		}
-		g.stdin = true
-		v, err := g.stdinValue(c.InOrStdin(), g.maxValueBytes())
+		v, err := g.readStdin(c, gateway.Raw)
 		if err != nil {
 			return nil, err
 		}
@@ -91,10 +95,19 @@ func (g *Globals) Value(c *cobra.Command, arg string) ([]byte, error) {
 	return values[0], nil
 }
 
-// Text is like Value for an argument that is text rather than raw bytes. It converts UTF-16 to
+// Request is like Value for an argument that holds a whole request, such as a transaction or all
+// values of a push. Standard input may then be as large as a JSON request.
+func (g *Globals) Request(c *cobra.Command, arg string) ([]byte, error) {
+	if arg != "-" {
+		return []byte(arg), nil
+	}
+	return g.readStdin(c, gateway.JSON)
+}
+
+// Text is like Request for an argument that is text rather than raw bytes. It converts UTF-16 to
 // UTF-8, and removes a byte-order mark.
 func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
-	raw, err := g.Value(c, arg)
+	raw, err := g.Request(c, arg)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/replica"
@@ -143,10 +144,13 @@ func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
 	return nil
 }
 
+// maxRecordBytes limits the files in which a dev cluster records its nodes and its socket.
+const maxRecordBytes = 1 << 20
+
 // ReadLayout reads the layout in a cluster's directory. It returns nil if there is none.
 func ReadLayout(dir string) (*Layout, error) {
 	path := filepath.Join(dir, layoutFile)
-	text, err := os.ReadFile(path)
+	text, err := input.ReadFile(path, maxRecordBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

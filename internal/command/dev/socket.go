@@ -9,6 +9,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
@@ -61,7 +62,7 @@ func socketPath(folder string) (path string, release func(), err error) {
 // dir may be a copy of another cluster's directory, or another user may have created a folder of
 // that name since a reboot.
 func recordedFolder(dir string) (folder string, ok bool) {
-	record, err := os.ReadFile(filepath.Join(dir, socketRecordFile))
+	record, err := input.ReadFile(filepath.Join(dir, socketRecordFile), maxRecordBytes)
 	if err != nil {
 		return "", false
 	}

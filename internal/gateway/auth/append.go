@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"unicode/utf16"
 
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
 )
 
@@ -27,7 +28,7 @@ func AddToken(path string, grant Grant, deliver func(token string) error) error 
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 		return err
 	}
-	content, err := readLimited(f)
+	content, err := input.Read(f, MaxFileBytes)
 	if err != nil {
 		return err
 	}

@@ -53,13 +53,13 @@ func TestAddTokenRefusesAnUnusableFile(t *testing.T) {
 	invalid, huge := filepath.Join(dir, "invalid"), filepath.Join(dir, "huge")
 	pipe := filepath.Join(dir, "pipe")
 	err := errors.Join(os.WriteFile(invalid, []byte("broken\n"), 0o600),
-		os.WriteFile(huge, []byte("#"), 0o600), os.Truncate(huge, maxFileBytes+1),
+		os.WriteFile(huge, []byte("#"), 0o600), os.Truncate(huge, MaxFileBytes+1),
 		syscall.Mkfifo(pipe, 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for path, cause := range map[string]string{
-		invalid: "line 1", huge: "larger than 64 MiB", pipe: "not a regular file", dir: "is a directory",
+		invalid: "line 1", huge: "larger than 16 MiB", pipe: "not a regular file", dir: "is a directory",
 	} {
 		err := AddToken(path, reader, func(string) error { return errors.New("delivered") })
 		if err == nil || !strings.Contains(err.Error(), cause) {

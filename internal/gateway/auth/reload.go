@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 )
@@ -20,9 +20,9 @@ import (
 // intervals.
 const ReloadEvery = 250 * time.Millisecond
 
-// maxFileBytes limits how much of a file is read, in case a path names the wrong file, such as a
-// log.
-const maxFileBytes = 64 << 20
+// MaxFileBytes is the limit of a file of tokens, certificates or keys, in case a path names the
+// wrong file, such as a log. It allows more than 100,000 tokens, and parsing it fits a small node.
+const MaxFileBytes = 16 << 20
 
 // Source describes files that together give one value, such as a certificate and its key.
 type Source[T any] struct {
@@ -143,20 +143,7 @@ func ReadFile(path string) (content []byte, err error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, errNotRegular
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return readLimited(f)
+	return input.ReadFile(path, MaxFileBytes)
 }
 
 var errNotRegular = errors.New("it is not a regular file")
-
-func readLimited(f *os.File) ([]byte, error) {
-	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if len(content) > maxFileBytes {
-		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
-	}
-	return content, err
-}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
 	"net/url"
 	"slices"
 	"strings"
@@ -112,33 +113,35 @@ func ParseTokens(content []byte) (Tokens, error) {
 		return nil, err
 	}
 	tokens, lineOf := Tokens{}, map[Hash]int{}
-	for i, line := range lines {
+	number := 0
+	for line := range lines {
+		number++
 		fields := splitFields(line)
 		if len(fields) == 0 {
 			continue
 		}
 		hash, grant, err := parseFields(fields)
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 		if earlier, ok := tokens[hash]; ok && earlier != grant {
 			return nil, fmt.Errorf("line %d: line %d has the same hash with another name, role or prefix",
-				i+1, lineOf[hash])
+				number, lineOf[hash])
 		}
-		tokens[hash], lineOf[hash] = grant, i+1
+		tokens[hash], lineOf[hash] = grant, number
 	}
 	return tokens, nil
 }
 
 // splitLines returns the lines of a tokens file in UTF-8. The last line is empty if the file ends
 // with a line break.
-func splitLines(content []byte) ([]string, error) {
+func splitLines(content []byte) (iter.Seq[string], error) {
 	content, err := words.ToUTF8(content)
 	if err != nil {
 		return nil, err
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
-	return strings.Split(text, "\n"), nil
+	return strings.SplitSeq(text, "\n"), nil
 }
 
 // splitFields returns the fields of a line, without its comment. After the first field, only # can

@@ -28,8 +28,12 @@ var hashDigits = regexp.MustCompile(`[0-9a-fA-F]{64,}`)
 // parseInvalidTokens parses each line of a file that ParseTokens has refused with cause.
 func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 	file := &invalidTokens{error: cause, grants: map[Hash][]Grant{}, mistyped: map[Hash]bool{}}
-	lines, _ := splitLines(content) // a file in an unsupported encoding has no lines
-	for i, line := range lines {
+	lines, err := splitLines(content)
+	if err != nil {
+		return file // a file in an unsupported encoding has no lines
+	}
+	for line := range lines {
+		file.unfinished = ""
 		if slices.ContainsFunc(strings.FieldsFunc(line, isSeparator), isHashField) {
 			file.hasHashField = true
 		}
@@ -39,9 +43,7 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 			continue
 		}
 		text := strings.Join(fields, " ")
-		if i == len(lines)-1 {
-			file.unfinished = text
-		}
+		file.unfinished = text // until another line follows
 		for _, digits := range hashDigits.FindAllString(text, -1) {
 			// If a separator is missing, further digits precede or follow the hash.
 			for _, candidate := range []string{digits[:64], digits[len(digits)-64:]} {

@@ -3,9 +3,11 @@ package scenario
 import (
 	"embed"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/input"
+	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 //go:embed library/*.txt
@@ -27,7 +29,7 @@ func Names() (names []string) {
 func Load(name string, settings, steps []string) (*Scenario, error) {
 	read, file := library.ReadFile, "library/"+name+".txt"
 	if strings.HasSuffix(name, ".txt") {
-		read, file = os.ReadFile, name
+		read, file = readFile, name
 	} else if !slices.Contains(Names(), name) {
 		return nil, fmt.Errorf("unknown scenario %q; --scenario list prints the built-in ones, and "+
 			"the name of your own file must end in .txt", name)
@@ -36,7 +38,20 @@ func Load(name string, settings, steps []string) (*Scenario, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the scenario: %w", err)
 	}
-	// Some editors begin a file with a byte-order mark.
-	return Parse(strings.TrimSuffix(name, ".txt"), strings.TrimPrefix(string(text), "\ufeff"),
-		settings, steps)
+	return Parse(strings.TrimSuffix(name, ".txt"), string(text), settings, steps)
+}
+
+const maxFileBytes = 1 << 20
+
+// readFile returns the text of a user's scenario as UTF-8, without a byte-order mark.
+func readFile(path string) ([]byte, error) {
+	raw, err := input.ReadFile(path, maxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	text, err := words.ToUTF8(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }

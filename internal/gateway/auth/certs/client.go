@@ -6,13 +6,14 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
 
 // Client is the TLS setup of a client. It picks up changes of the CA and certificate files.
@@ -129,12 +130,8 @@ func offer(
 }
 
 // readClientFile reads a file, which may be a pipe.
-func readClientFile(path string) (content []byte, err error) {
-	f, err := os.Open(path)
-	if err == nil {
-		defer f.Close()
-		content, err = io.ReadAll(io.LimitReader(f, 16<<20))
-	}
+func readClientFile(path string) ([]byte, error) {
+	content, err := input.ReadFile(path, auth.MaxFileBytes)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %s", path, words.File(err))
 	}
