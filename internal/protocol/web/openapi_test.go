@@ -361,6 +361,7 @@ func TestDocumentIsWhole(t *testing.T) {
 				string(e.Code) == string(gateway.CodeMalformed), // of no route
 				e.Code == gateway.CodeTLSRequired,
 				string(e.Code) == "refused",
+				string(e.Code) == "nothing_to_accept",
 				e.Code == api.CodeReentrant,
 				string(e.Code) == "not_ready": // of the operations of applications alone
 			case !documented[fmt.Sprintf("%s %d", string(e.Code), s)]:
