@@ -96,6 +96,42 @@ func TestWallClockAfterAnOutage(t *testing.T) {
 	}
 }
 
+// Each step forward brings the end of a TTL closer, so even a small error must not enter the log.
+func TestWallClockIgnoresASlightlyFastLeader(t *testing.T) {
+	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
+	nodes[0].setClockError(ownClockMs - 100)
+	w.wantClockError(0)
+	nodes[2].crash()
+	w.run(2 * clockSampleMs)
+	w.wantClockError(0)
+}
+
+// A deadline on the wall clock may have passed during the outage.
+func TestWallClockIsCorrectedBeforeARead(t *testing.T) {
+	for seed := range uint64(6) {
+		o := defaults(3, seed)
+		o.dueMs = dayMs
+		w := newWorld(t, o)
+		for _, n := range w.nodes {
+			n.setClockError(0)
+			n.replica.Agree(n.replica.Status().Members, api.MajorityClockSince)
+		}
+		w.wantClockError(0)
+		w.o.diskMin, w.o.diskMax = 20, 20 // so that a read is faster than an entry
+		for _, n := range w.nodes {
+			n.crash()
+			n.start()
+			n.setClockError(dayMs)
+		}
+		n := w.nodes[seed%3]
+		read := w.read(n, api.ReadOptions{}, 0)
+		w.until(5000, "the read", func() bool { return read.outcome == api.Applied })
+		if at := n.state.Point(); at.Calendar+at.LogTime < testEpochMs+dayMs {
+			t.Errorf("seed %d: the read ran at %+v", seed, at)
+		}
+	}
+}
+
 func TestWallClockOfAnIdleCluster(t *testing.T) {
 	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
 	for _, n := range nodes {
