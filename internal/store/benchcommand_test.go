@@ -22,6 +22,11 @@ func benchName(i int) string { return fmt.Sprintf("key:%012d", i) }
 func putArgument(i int) any { return native.PutKey{Key: benchName(i), Value: benchValue} }
 func getArgument(i int) any { return redis.GetString{Key: benchName(i)} }
 
+func expiringArgument(i int) any {
+	hour := redis.Expiry{Mode: redis.After, Ms: 3_600_000}
+	return redis.SetKey{Key: benchName(i), Value: benchValue, Expiry: hour}
+}
+
 func pushArgument(i int) any {
 	return native.Push{Stack: benchName(i), Values: [][]byte{benchValue}}
 }
@@ -42,6 +47,8 @@ var commandLoads = []commandLoad{
 	{"SET pipeline metered", putArgument, putArgument, 10_000, 16, false, true},
 	{"SET million", putArgument, putArgument, 1_000_000, 1, false, false},
 	{"SET million pipeline", putArgument, putArgument, 1_000_000, 16, false, false},
+	{"SET EX", expiringArgument, expiringArgument, 10_000, 1, false, false},
+	{"GET expiring", expiringArgument, getArgument, 10_000, 1, false, false},
 	{"GET", putArgument, getArgument, 10_000, 1, false, false},
 	{"GET pipeline", putArgument, getArgument, 10_000, 16, false, false},
 	{"LPUSH", pushArgument, pushArgument, 1, 1, false, false},
@@ -76,6 +83,7 @@ func (l *commandLoad) prepare() (execute func()) {
 	watch.NewHub(budget.New(64<<20), 0).Attach(s)
 	ctx := &statemachine.Context{
 		Settings: api.DefaultSettings(), Version: api.ClusterVersion, Op: 1 << 22,
+		LogTime: 86_400_000, Now: 1_800_000_000_000,
 	}
 	for i := range l.names {
 		ctx.Op++

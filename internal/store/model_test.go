@@ -285,6 +285,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 		ctx, ops := *testContext, uint64(0)
 		ctx.Version = uint64(rapid.IntRange(3, api.ClusterVersion).Draw(rt, "version"))
 		redisShare := rapid.IntRange(0, 3).Draw(rt, "quarters of the writes over the Redis protocol")
+		clockErrors := []uint64{0, 0, 0, 0, 0, 0, 50, 300, 300, 86_400_000}
 		same := func(of any, want, got []byte) {
 			if !bytes.Equal(want, got) {
 				rt.Fatalf("%+v (-want +got):\n%s", of, cmp.Diff(decoded(t, want), decoded(t, got)))
@@ -298,7 +299,7 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			ctx.Index++
 			ctx.Op += 2
 			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60, 0, 1, 300}).Draw(rt, "ms")
-			ctx.Now = 1<<40 + ctx.LogTime + rapid.SampledFrom([]uint64{0, 0, 0, 300}).Draw(rt, "clock")
+			ctx.Now = 1<<40 + ctx.LogTime + rapid.SampledFrom(clockErrors).Draw(rt, "clock")
 			if s.Due() != m.Due() {
 				rt.Fatalf("a key expires at %d, not %d", s.Due(), m.Due())
 			}

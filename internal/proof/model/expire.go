@@ -14,7 +14,7 @@ import (
 // Due returns the next log time at which a key, lease, delay or kept name ends, or a throttled
 // stack gets a token. It returns 0 if there is no such time.
 func (s *Store) Due() uint64 {
-	all := s.dueAnywhere()
+	all := s.dueAnywhere(s.calendar)
 	for _, stack := range named[*Stack](s, math.MaxUint64, native.ListStacks{}) {
 		if at := stack.ThrottledUntil(s.logTimeAt(math.MaxUint64)); at > 0 {
 			all = append(all, dueIn{due: due{at: at}})
@@ -38,13 +38,14 @@ func (s *Store) Due() uint64 {
 func (s *Store) Expire(inputs *statemachine.Context) statemachine.Outcome {
 	ctx := NewContext(inputs)
 	s.observeLogTime(ctx)
-	all := s.dueAnywhere()
+	// If the wall clock has gone back, the keys that have expired by its old time are still deleted.
+	all := s.dueAnywhere(max(s.calendar, calendarOf(ctx)))
 	if ctx.Version >= api.BoundedSince {
 		// By deadline and database; then stacks and keys by name, and leases by stack and number.
 		slices.SortFunc(all, func(a, b dueIn) int {
 			x, y := min(a.lease, 1), min(b.lease, 1)
 			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.database, b.database),
-				cmp.Compare(x, y), cmp.Compare(a.of, b.of),
+				cmp.Compare(a.stored, b.stored), cmp.Compare(x, y), cmp.Compare(a.of, b.of),
 				cmp.Compare(x*uint64(len(a.name)), y*uint64(len(b.name))),
 				cmp.Compare(a.name, b.name), cmp.Compare(a.lease, b.lease))
 		})
@@ -77,12 +78,15 @@ type due struct {
 type dueIn struct {
 	due
 	database int
+	stored   uint64 // the deadline, of which due.at is the log time
 }
 
-func (s *Store) dueAnywhere() (all []dueIn) {
+func (s *Store) dueAnywhere(calendar uint64) (all []dueIn) {
 	for n, database := range s.Databases() {
 		for _, d := range database.due() {
-			all = append(all, dueIn{d, n})
+			stored := d.at
+			d.at = logTimeOf(stored, calendar)
+			all = append(all, dueIn{d, n, stored})
 		}
 	}
 	return all

@@ -15,7 +15,7 @@ import (
 type Key struct {
 	Value    []byte
 	Revision uint64 // the op that changed it last
-	Expires  uint64 // log time; 0: never
+	Expires  uint64 // see logTimeOf; 0: never
 }
 
 // Do does the operation that has this argument. It returns the key as it is afterwards, and the
@@ -60,7 +60,8 @@ func (k *Key) expiry(ctx *statemachine.Context) *execution.ObjectInfo {
 	if k.Expires == 0 || ctx.Version < api.KeyExpirySince {
 		return nil
 	}
-	return &execution.ObjectInfo{Type: keyspace.Key, Expires: k.Expires, LogTime: ctx.LogTime}
+	expires := expiresAt(NewContext(ctx), k)
+	return &execution.ObjectInfo{Type: keyspace.Key, Expires: expires, LogTime: ctx.LogTime}
 }
 
 func (k *Key) incr(c native.IncrKey, ctx *Context) (*Key, execution.Reply) {

@@ -37,7 +37,7 @@ func (s *Store) browse(ctx *Context, q native.Browse) execution.Reply {
 	for name, thing := range s.All(ctx.Index) {
 		value, _ := valueOf(thing)
 		of, row := keyspace.Key,
-			execution.Row{Name: name, Size: uint64(len(value)), Expires: expiryOf(thing)}
+			execution.Row{Name: name, Size: uint64(len(value)), Expires: expiresAt(ctx, thing)}
 		switch x := thing.(type) {
 		case *Key:
 			row.Number = x.Revision

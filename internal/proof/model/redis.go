@@ -216,7 +216,7 @@ func (r redisRules) describe(name string) execution.Reply {
 			extra += len(item.Value) + 32 + int(1-item.positions())*(25+32)
 		}
 	}
-	reply.Size, o.Bytes, o.Expires = uint64(size), uint64(len(name)+extra), expiryOf(thing)
+	reply.Size, o.Bytes, o.Expires = uint64(size), uint64(len(name)+extra), expiresAt(r.ctx, thing)
 	return reply
 }
 
@@ -253,8 +253,8 @@ func (r redisRules) clear(name string) {
 	}
 }
 
-// deadline returns the log time at which a name is to expire, or 0 for never. If e is not in the
-// future, it returns the current log time, and past is true.
+// deadline returns the new deadline of a name, or 0 for never. If e is not in the future, it
+// returns the current log time, and past is true.
 func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool) {
 	switch e.Mode {
 	case redis.Never:
@@ -264,7 +264,10 @@ func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool)
 	case redis.At:
 		e.Ms = max(e.Ms, 0) - int64(r.ctx.Now)
 	}
-	return r.ctx.LogTime + uint64(min(max(e.Ms, 0), 1<<62)), e.Ms <= 0
+	if e.Ms <= 0 {
+		return r.ctx.LogTime, true
+	}
+	return redisDeadline(r.ctx, uint64(min(e.Ms, 1<<62))), false
 }
 
 // setDeadline sets the expiry time of an existing object. If past is true, it deletes the object.
@@ -288,7 +291,7 @@ func (r redisRules) setDeadline(name string, at uint64, past bool) {
 
 func (r redisRules) expire(c redis.Expire) execution.Reply {
 	at, past := r.deadline(c.Name, c.Expiry)
-	was, holding := expiryOf(r.get(c.Name)), redis.IfPersistent|redis.IfEarlier
+	was, holding := expiresAt(r.ctx, r.get(c.Name)), redis.IfPersistent|redis.IfEarlier
 	switch {
 	case r.get(c.Name) == nil:
 		return refuse(execution.NoSuchKey)
@@ -296,7 +299,7 @@ func (r redisRules) expire(c redis.Expire) execution.Reply {
 		return refuse(execution.WrongType)
 	case was > 0:
 		holding = redis.IfVolatile | [...]redis.ExpireIf{redis.IfEarlier, 0, redis.IfLater}[1+
-			cmp.Compare(at, was)]
+			cmp.Compare(logTimeOf(at, calendarOf(r.ctx)), was)]
 	}
 	if c.If&^holding != 0 {
 		return refuse(execution.RevisionMismatch)

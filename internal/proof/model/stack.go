@@ -22,7 +22,7 @@ type Stack struct {
 	Kept         map[string]KeptName
 	Done, Failed uint64
 
-	Expires   uint64 // log time; 0: never
+	Expires   uint64 // see logTimeOf; 0: never
 	Transient bool   // the Redis protocol has created it
 	Native    bool   // it is transient, and HTTP has used it
 	Paused    bool

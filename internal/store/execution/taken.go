@@ -8,7 +8,7 @@ import (
 // Taken holds the metadata of the values that a Redis pop has removed. If the values reach no
 // client, the node needs this metadata to put them back as they were.
 type Taken struct {
-	Expires uint64     // the key's deadline in log time; 0: it had none
+	Expires uint64     // the key's deadline as it was stored; 0: it had none
 	Emptied bool       // the key had a deadline, and this pop has removed its last element
 	Jobs    []TakenJob // sorted by Index; only the items with job metadata or deliveries
 }

@@ -65,7 +65,7 @@ func (b *base) shared() *base { return b }
 type Object struct {
 	Name    string
 	Type    Type
-	Expires uint64 // log time, ms; 0: never
+	Expires uint64 // its deadline (see LogTimeOf); 0: never
 	Size    uint64 // the length of its value, or the number of its items
 	Bytes   uint64 // roughly its share of Databases.Bytes
 

@@ -17,25 +17,30 @@ const (
 	maxExpiryCost = 4 << 20
 )
 
-// A key of Keyspace.due is a deadline in 8 bytes, a tag, and the name of an object or a lease.
+// A key of Keyspace.due or Keyspace.wallDue is a deadline in 8 bytes, a tag, and the name of an
+// object or a lease.
 const dueHeadBytes = 9
 
 func splitDue(due []byte) (at uint64, of Type, name string) {
 	return binary.BigEndian.Uint64(due), Type(due[dueHeadBytes-1]), string(due[dueHeadBytes:])
 }
 
-// schedule adds the deadline of an object or a lease to k.due if times is 1, and removes it if
-// times is -1. It does nothing if at is 0, which means no deadline.
+// schedule adds the deadline of an object or a lease to its index if times is 1, and removes it
+// if times is -1. It does nothing if at is 0, which means no deadline.
 func (k *Keyspace) schedule(of Type, name string, at uint64, times int) {
 	if at == 0 {
 		return
 	}
 	head := binary.BigEndian.AppendUint64(make([]byte, 0, dueHeadBytes), at)
 	due := string(append(head, byte(of))) + name
+	index := &k.due
+	if at >= wallBase {
+		index = &k.wallDue
+	}
 	if times > 0 {
-		k.due.Set(due, nil)
+		index.Set(due, nil)
 	} else {
-		k.due.Delete(due)
+		index.Delete(due)
 	}
 	k.dueBytes += uint64(times) * uint64(len(due)+rowBytes)
 }
@@ -51,7 +56,8 @@ func (d *Databases) Due() uint64 {
 // firstExpiry returns the earliest nextExpiry, and the lowest database that has it.
 func (d *Databases) firstExpiry() (at uint64, database int) {
 	for n := range d.active.each {
-		if first := earlier(at, d.byNumber[n].nextExpiry()); first != at {
+		next, _ := d.nextExpiry(d.byNumber[n])
+		if first := earlier(at, next); first != at {
 			at, database = first, n
 		}
 	}
@@ -65,33 +71,43 @@ func (e *Editor) selectOverdue() bool {
 	return e.Expired(at)
 }
 
-// nextExpiry returns the log time at which an object expires or a lease ends next, or 0.
-func (k *Keyspace) nextExpiry() uint64 {
-	if k.due.Len() == 0 {
-		return 0
+// nextExpiry returns the log time at which an object expires or a lease ends next in a database,
+// or 0. It also returns the index that has this deadline.
+func (d *Databases) nextExpiry(k *Keyspace) (at uint64, index *undoRows) {
+	logAt := firstDeadline(&k.due)
+	at = earlier(logAt, d.LogTimeOf(firstDeadline(&k.wallDue)))
+	if at == logAt {
+		return at, &k.due
 	}
-	return binary.BigEndian.Uint64(k.due.First())
+	return at, &k.wallDue
 }
 
+// dueLen returns the number of objects and leases that have a deadline.
+func (k *Keyspace) dueLen() int { return k.due.Len() + k.wallDue.Len() }
+
 // Volatile returns the number of objects that have a deadline.
-func (k *Keyspace) Volatile() int { return k.due.Len() - k.stacks.leases.Len() }
+func (k *Keyspace) Volatile() int { return k.dueLen() - k.stacks.leases.Len() }
 
 // Expired reports whether a deadline has passed. A deadline of 0 never passes.
-func (e *Editor) Expired(deadline uint64) bool { return deadline > 0 && deadline <= e.Now }
+func (e *Editor) Expired(deadline uint64) bool {
+	return deadline > 0 && e.LogTimeOf(deadline) <= e.Now
+}
 
 // Overdue iterates over the objects and leases that have expired but are not yet removed. For each
 // it yields the cost of visiting it, and whether it is a non-empty object.
 func (e *Editor) Overdue() iter.Seq2[int, bool] {
 	return func(yield func(cost int, filled bool) bool) {
-		for due := range e.due.All() {
-			at, of, name := splitDue(due)
-			if !e.Expired(at) {
-				return
-			}
-			var o Object
-			e.stored(name, &o)
-			if !yield(TouchCost+len(due), of == o.Type && !o.Empty) {
-				return
+		for _, index := range [...]*undoRows{&e.due, &e.wallDue} {
+			for due := range index.All() {
+				at, of, name := splitDue(due)
+				if !e.Expired(at) {
+					break
+				}
+				var o Object
+				e.stored(name, &o)
+				if !yield(TouchCost+len(due), of == o.Type && !o.Empty) {
+					return
+				}
 			}
 		}
 	}
@@ -106,10 +122,12 @@ func (e *Editor) Expire(ctx *statemachine.Context) {
 		e.expireAll()
 		return
 	}
+	e.FollowWallClock(ctx)
 	for n := 0; n < MaxExpired && e.Cost < maxExpiryCost && e.selectOverdue(); n++ {
 		e.Op++
 		e.expireFirst()
 	}
+	e.FollowWallClock(ctx) // a step back may have waited for these removals
 	e.Select(0)
 	e.deliverDue(ctx)
 	e.expireKeptNames()
@@ -130,7 +148,8 @@ func (e *Editor) KeepUp() {
 
 // expireFirst expires the object or lease with the earliest deadline, which must have passed.
 func (e *Editor) expireFirst() {
-	if _, of, name := splitDue(e.due.First()); of == leaseRow {
+	_, index := e.nextExpiry(e.Keyspace)
+	if _, of, name := splitDue(index.First()); of == leaseRow {
 		e.endLease(name)
 	} else if e.byNumber[0].small.used() == 0 {
 		e.vacate(name)
@@ -144,7 +163,7 @@ func (e *Editor) expireFirst() {
 // vacate removes the object of a name if it has expired. A write calls it before it uses the name,
 // so that watchers get the expiry once, and before the write.
 func (e *Editor) vacate(name string) {
-	if e.due.Len() == 0 {
+	if e.dueLen() == 0 {
 		return
 	}
 	var o Object

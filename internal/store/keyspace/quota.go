@@ -134,7 +134,7 @@ func (e *Editor) Admits(before Usage, quota uint64) bool {
 // and one for each item that has returned into a deque.
 func (d *Databases) overheadRows() (sum int) {
 	for n := range d.active.each {
-		sum += d.byNumber[n].due.Len() + d.byNumber[n].stacks.returned.Len()
+		sum += d.byNumber[n].dueLen() + d.byNumber[n].stacks.returned.Len()
 	}
 	return sum
 }

@@ -105,7 +105,7 @@ func (e *Editor) longestAddedTTL() (ms uint64, ok bool) {
 		if o.Type == Key && o.Expires == 0 {
 			return 0, false
 		}
-		ms = max(ms, excess(o.Expires, e.Now))
+		ms = max(ms, excess(e.LogTimeOf(o.Expires), e.Now))
 	}
 	return ms, true
 }

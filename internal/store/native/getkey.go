@@ -28,7 +28,7 @@ func getKey(x *Execution, _ *statemachine.Context, q GetKey) Reply {
 	}
 	r := Reply{Revision: o.Revision, Values: [][]byte{o.Value}}
 	if o.Expires != 0 && !x.Logged && x.Rules.ReadsKeyExpiry {
-		x.Object = execution.ObjectInfo{Type: o.Type, Expires: o.Expires, LogTime: x.Now}
+		x.Object = execution.ObjectInfo{Type: o.Type, Expires: x.LogTimeOf(o.Expires), LogTime: x.Now}
 		r.Object = &x.Object
 	}
 	return r

@@ -71,7 +71,7 @@ func objects(x *Execution, of keyspace.Type, q ListStacks) iter.Seq[execution.Ro
 	return func(yield func(execution.Row) bool) {
 		x.From(of, max(q.Prefix, q.After))(func(o keyspace.Object) bool {
 			row := execution.Row{Name: o.Name, Value: o.Value, Number: o.Revision | o.Index,
-				Expires: o.Expires}
+				Expires: x.LogTimeOf(o.Expires)}
 			if o.Value == nil {
 				row.Size = o.Size
 			}

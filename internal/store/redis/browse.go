@@ -88,8 +88,9 @@ func listObjects(x *Execution, _ *statemachine.Context, q ListObjects) Reply {
 			continue
 		}
 		o := x.Find(n.Name)
-		p.Rows = append(p.Rows,
-			execution.Row{Name: n.Name, Size: o.Size, Number: uint64(o.Type), Expires: o.Expires})
+		p.Rows = append(p.Rows, execution.Row{
+			Name: n.Name, Size: o.Size, Number: uint64(o.Type), Expires: x.LogTimeOf(o.Expires),
+		})
 	}
 	return r
 }

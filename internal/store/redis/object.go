@@ -85,9 +85,11 @@ func (e *Expiry) Record(r *codec.Record) {
 	r.Varint(&e.Ms)
 }
 
-// deadline returns the log time at which a name expires, or 0 for never, and whether that time has
-// passed. current is the name's present deadline.
-func (e Expiry) deadline(ctx *statemachine.Context, current uint64) (expires uint64, past bool) {
+// deadline returns the new deadline of a name, or 0 for never, and whether it has passed. current
+// is the name's present deadline.
+func (e Expiry) deadline(
+	x *Execution, ctx *statemachine.Context, current uint64,
+) (expires uint64, past bool) {
 	base := int64(0)
 	switch e.Mode {
 	case Unchanged:
@@ -101,7 +103,7 @@ func (e Expiry) deadline(ctx *statemachine.Context, current uint64) (expires uin
 	if e.Ms <= base {
 		return ctx.LogTime, true
 	}
-	return ctx.LogTime + min(uint64(e.Ms-base), keyspace.LongestTTL), false
+	return x.WallDeadline(ctx.LogTime + min(uint64(e.Ms-base), keyspace.LongestTTL)), false
 }
 
 // NoFields implements Fields for the arguments of operations that only Redis has. They have no HTTP
