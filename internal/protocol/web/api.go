@@ -176,6 +176,7 @@ func (x *Exchange) serve(route *Route) {
 		x.plainErrors = true
 		route.PlainErrors(x)
 	}
+	x.eventSource = route != nil && route.Events && isEventSource(r)
 	if !x.checkTLS() || !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
 	}

@@ -37,7 +37,7 @@ type eventStream struct {
 	past time.Duration // the stream starts with past events up to this age
 }
 
-func (a *API) addEvents() { a.Handle("GET /v1/events", admin, streamEvents) }
+func (a *API) addEvents() { a.Handle("GET /v1/events", admin, streamEvents).Events = true }
 
 func streamEvents(x *Exchange) {
 	l := eventStream{Exchange: x, hub: x.api.gateway.Events(), at: events.Cursor{}}
@@ -49,7 +49,11 @@ func streamEvents(x *Exchange) {
 		return
 	}
 	s, ok := x.api.gateway.LocalStatus()
-	if !ok {
+	switch {
+	case !ok && x.eventSource: // the node has stopped, and may return
+		x.deferEventSource(gateway.ErrNoStatus())
+		return
+	case !ok:
 		x.Fail(gateway.ErrNoStatus())
 		return
 	}

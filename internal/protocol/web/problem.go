@@ -28,6 +28,10 @@ func (x *Exchange) Failf(code api.Code, format string, args ...any) bool {
 // sendError sends the call's error, and returns false.
 func (x *Exchange) sendError() bool {
 	e, id, h := x.Call.Err, x.Call.ID(), x.w.Header()
+	if x.eventSource && isTransient(e.Status) {
+		x.deferEventSource(e)
+		return false
+	}
 	h["Drystone-Request-Id"] = []string{id}
 	// If the request failed before it got a log index, report this node's applied index instead. A
 	// caller that lacks permission must not learn it.
@@ -41,10 +45,10 @@ func (x *Exchange) sendError() bool {
 	if !e.Refused { // a service chooses the codes of its own refusals
 		x.api.authFailures.Count(e.Code)
 	}
-	switch e.Status {
-	case http.StatusUnauthorized:
+	switch {
+	case e.Status == http.StatusUnauthorized:
 		x.setChallenge()
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case isTransient(e.Status):
 		h["Retry-After"] = retryAfter
 	}
 	if x.plainErrors {
@@ -53,6 +57,12 @@ func (x *Exchange) sendError() bool {
 		x.Send(e.Status, problemType, append(formatProblem(e, x.basePath(), id), '\n'))
 	}
 	return false
+}
+
+// isTransient reports whether the status of an error invites a retry.
+func isTransient(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable ||
+		status == http.StatusGatewayTimeout
 }
 
 // formatProblem encodes an error as a JSON problem document (RFC 9457). The encoding is

@@ -31,6 +31,9 @@ type Route struct {
 	// Set it only if the route's handlers respond with the Send methods or Fail, and leave nothing
 	// running that uses the request. Package http1 has the details.
 	Hot bool
+	// Events is set if the route streams server-sent events. An EventSource then gets no transient
+	// error from the route, but reconnects; see deferEventSource.
+	Events bool
 
 	methods map[string]endpoint // by HTTP method; nil if this is only a prefix of other routes
 	allow   []string            // the value of the Allow header

@@ -29,10 +29,7 @@ var streamType = []string{"text/event-stream"}
 // disconnects, its token is revoked, or the node starts to shut down. ok is false for a HEAD
 // request, whose response is complete.
 func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
-	h := x.Writer().Header()
-	h["Content-Type"], h["X-Content-Type-Options"] = streamType, noSniff
-	h["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would buffer the events
-	x.w.WriteHeader(http.StatusOK)
+	x.sendStreamHeader()
 	if x.r.Method == http.MethodHead {
 		return nil, nil, false
 	}
@@ -40,6 +37,13 @@ func (x *Exchange) StartStream() (ctx context.Context, end func(), ok bool) {
 	stop := context.AfterFunc(x.api.gateway.Draining(), cancel)
 	stopInterrupt := x.interruptAfter(x.Call.Revocation(), revocationGrace)
 	return ctx, func() { stopInterrupt(); stop(); cancel() }, true
+}
+
+func (x *Exchange) sendStreamHeader() {
+	h := x.Writer().Header()
+	h["Content-Type"], h["X-Content-Type-Options"] = streamType, noSniff
+	h["X-Accel-Buffering"] = []string{"no"} // otherwise nginx would buffer the events
+	x.w.WriteHeader(http.StatusOK)
 }
 
 // SendEvents writes server-sent events and flushes them. It returns false if the client has stopped
