@@ -14,14 +14,14 @@ import (
 // This file decides how long a request waits in an outage, and whether it then gets an error or its
 // connection is closed. Clients resend a command after their own timeout, so a write must get
 // UNKNOWN before that. But the workers of Celery and RQ exit on an error, while they survive a
-// closed connection.
+// closed connection. The first three rows apply with --resp-wait 0.
 //
 //	request                  waits for     if it was not applied   if its outcome is unknown
 //	pops, with reads or not  10 s          close                   close
 //	other blocking commands  2.5 s         close                   UNKNOWN
 //	all others               2.5 s         an error                UNKNOWN
 //	all, with --resp-wait    that long     close                   close
-//	but ONCE                 that long     as without the flag     UNKNOWN
+//	but ONCE                 that long     as in the rows above    UNKNOWN
 //
 // A node that is stopping closes the connection instead of sending a refusal (stop.go). Whenever a
 // pop outside MULTI and ONCE gets no reply, the node waits for the pop's outcome, and puts the
@@ -160,16 +160,12 @@ func (s *Server) watchForOutages(done <-chan struct{}) {
 	}
 }
 
-// failOver reports whether the node is cut off, and may have clients that found it through
-// Sentinel. If so, it also closes the idle connections that were opened before the outage, as
-// Sentinel does at a failover. A client looks up the master again only when its pool is empty, so
-// it would otherwise wait for a refusal on each pooled connection.
-//
-// The node cannot tell which clients use Sentinel, because they may have asked another node for the
-// master. A client with a fixed address expects a refusal, and not a close. So without --resp-wait,
-// failOver acts only if some client has asked this node for the master.
+// failOver reports whether the node is cut off, and has clients that should move. If so, it also
+// closes the idle connections that were opened before the outage, as Sentinel does at a failover. A
+// client looks for another node only when its pool is empty, so it would otherwise wait for a
+// refusal on each pooled connection.
 func (s *Server) failOver() bool {
-	if !s.sentinel.WasMaster() || s.Wait == 0 && !s.wasAsked.Load() || !s.isCutOff() {
+	if !s.movesClients() || !s.isCutOff() {
 		return false
 	}
 	now, last := time.Now().UnixNano(), s.failedOverAt.Load()
@@ -182,6 +178,22 @@ func (s *Server) failOver() bool {
 		}
 	}
 	return true
+}
+
+// movesClients reports whether the node closes idle connections once it is cut off.
+//
+// With --resp-wait, every client expects a close, however it has found the node. But a node that
+// has never reached a leader counts as cut off from its start, and its clients should wait.
+//
+// With --resp-wait 0, a client with a fixed address expects a refusal. The node cannot tell which
+// clients use Sentinel, because they may have asked another node for the master. So it closes
+// connections only if it has been the master, and some client has asked it for the master.
+func (s *Server) movesClients() bool {
+	if s.Wait == 0 {
+		return s.sentinel.WasMaster() && s.wasAsked.Load()
+	}
+	status, _ := s.Gateway.LocalStatus()
+	return s.sentinel.WasMaster() || status.StaleMs != api.NeverHeardMs
 }
 
 // awaitMaster waits for the end of an election. In a longer outage it returns at once, so that the

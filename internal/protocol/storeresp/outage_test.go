@@ -160,6 +160,18 @@ func TestWaitClosesInPlaceOfAnError(t *testing.T) {
 	r.expectClosed()
 }
 
+// A client of a load balancer or of a DNS name would otherwise wait on each pooled connection.
+func TestWaitClosesIdleConnectionsAtACutOffFollower(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	c := startCluster(t, 3, func(c *server.Config) { c.RESPWait, c.Node.Faults = 5*time.Second, true })
+	follower := int(statusOf(c.nodes[0]).LeaderID % 3)
+	idle := c.connect(follower)
+	idle.run("PING", "+PONG")
+	c.http(fmt.Sprintf(`POST /v1/faults {"cut":[%d]}`, follower+1), "", "20…")
+	idle.expectClosed()
+}
+
 func TestWaitOutlastsAnOutage(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
