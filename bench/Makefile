@@ -12,7 +12,7 @@ VALUES ?= 100000,1000000
 
 # TestFailover fails if ONLY selects none of its runs.
 FAILOVER_TESTS = $(if $(filter resp-wait%,$(ONLY)),PlannedHandover,Failover|PlannedHandover)
-FAILOVER_RUNS = $(subst table,(drystone|redis),$(ONLY))
+FAILOVER_RUNS = $(subst default,^drystone$$,$(subst table,(drystone|redis),$(ONLY)))
 
 failover: ## the jobs and workers that restarts, stalls and failovers cost each job library, here and on Redis (Linux), 25 minutes; ONLY=table
 	cd test/redisclients && TEST_COMPLETE=1 TEST_NIGHTLY=1 $(GO) test -timeout 0 -v -run '^Test($(FAILOVER_TESTS))$$/$(FAILOVER_RUNS)' -failover.full

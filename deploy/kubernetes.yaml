@@ -143,9 +143,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # In an outage, Redis commands wait this long. It has no effect without --resp.
-            - name: DRYSTONE_RESP_WAIT
-              value: 20s
             # At a stop, a voter serves until a majority is available without it, for this long at most.
             - name: DRYSTONE_STOP_WAIT
               value: 2m

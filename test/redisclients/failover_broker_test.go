@@ -32,19 +32,25 @@ type brokerSystem struct {
 	libraries []jobLibrary
 }
 
-func startWaitingBroker(t *testing.T) broker { return startDrystoneBroker(t, "--resp-wait", "20s") }
+func startWaitingBroker(t *testing.T) broker { return startDrystoneBroker(t) }
+
+func startNoWaitBroker(t *testing.T) broker { return startDrystoneBroker(t, "--resp-wait", "0") }
 
 var (
 	// The stalls come last, because Redis's Sentinels do nothing for 30 s after one.
 	allEvents = []brokerEvent{
 		rollingRestart, leaderKill, leaderCut, transfers, shortStalls, longStalls,
 	}
+	// With --resp-wait 0, the commands in a stall get errors in place of their replies.
+	noWaitEvents = []brokerEvent{
+		rollingRestart, leaderKill, leaderCut, transfers,
+		shortStalls.droppingReplies(), longStalls.droppingReplies(),
+	}
 
 	fullSystems = []brokerSystem{
 		{"drystone", startWaitingBroker, allEvents, drystoneLibraries},
 		{"redis", startRedisBroker, allEvents, listLibraries},
-		{"drystone-no-wait", func(t *testing.T) broker { return startDrystoneBroker(t) },
-			[]brokerEvent{rollingRestart}, drystoneLibraries},
+		{"drystone-no-wait", startNoWaitBroker, noWaitEvents, drystoneLibraries},
 		{"groups", startGroupsBroker, append(allEvents, remainingJobs), groupLibraries},
 	}
 	smallSystems = []brokerSystem{

@@ -13,6 +13,11 @@ type brokerEvent struct {
 	run          func(*jobTrial)
 }
 
+func (e brokerEvent) droppingReplies() brokerEvent {
+	e.dropsReplies = true
+	return e
+}
+
 var (
 	oneStall    = brokerEvent{"stall of 4 s", false, func(r *jobTrial) { r.stall(4*time.Second, 2) }}
 	shortStalls = brokerEvent{"stalls of 4 s", false, bothStalls(4 * time.Second)}

@@ -80,8 +80,9 @@ func (results failoverResults) print(w io.Writer) {
 	}
 	drystone, redis := results.of("drystone"), results.of("redis")
 	rows := drystone.eventRows(allEvents, drystoneLibraries)
-	for _, row := range results.of("drystone-no-wait").eventRows(allEvents, drystoneLibraries) {
-		row[0] += " without `--resp-wait`"
+	noWait := results.of("drystone-no-wait")
+	for _, row := range noWait.eventRows(allEvents, drystoneLibraries) {
+		row[0] += " with `--resp-wait 0`"
 		rows = append(rows, row)
 	}
 	printEventTable(w, "drystone", drystoneLibraries, rows)
@@ -93,7 +94,10 @@ func (results failoverResults) print(w io.Writer) {
 			formatCount(redis.sum("", "").acknowledged), len(redis))
 		own := drystoneLibraries[0].name
 		fmt.Fprintf(w, "Of these, %s had %s.\n", own, formatCount(drystone.sum("", own).acknowledged))
-		printLibraryTable(w, drystone, redis)
+		printLibraryTable(w, drystone, redis, "on Redis")
+	}
+	if len(noWait) > 0 {
+		printLibraryTable(w, drystone, noWait, "with `--resp-wait 0`")
 	}
 	fmt.Fprintln(w)
 	for _, r := range results {
@@ -135,12 +139,13 @@ func printEventTable(w io.Writer, title string, libraries []jobLibrary, rows [][
 	printMarkdown(w, append(header, "lost in each run", "failed enqueues"), rows)
 }
 
-// printLibraryTable writes the sums. A library that has not run on a system gets a dash.
-func printLibraryTable(w io.Writer, drystone, redis failoverResults) {
+// printLibraryTable writes the sums of drystone and of another system, whose columns get the label.
+// A library that has not run on a system gets a dash.
+func printLibraryTable(w io.Writer, drystone, other failoverResults, label string) {
 	var rows [][]string
 	for _, library := range drystoneLibraries {
 		row := []string{library.name, "–", "–", "–", "–"}
-		for i, runs := range []failoverResults{drystone, redis} {
+		for i, runs := range []failoverResults{drystone, other} {
 			if sum := runs.sum("", library.name); sum != (jobTotals{}) {
 				row[1+i] = formatCount(sum.lost)
 				row[3+i] = formatCount(sum.ranTwice)
@@ -149,7 +154,7 @@ func printLibraryTable(w io.Writer, drystone, redis failoverResults) {
 		rows = append(rows, row)
 	}
 	printMarkdown(w, []string{
-		"library", "lost on drystone", "lost on Redis", "ran twice on drystone", "ran twice on Redis",
+		"library", "lost on drystone", "lost " + label, "ran twice on drystone", "ran twice " + label,
 	}, rows)
 }
 
@@ -186,11 +191,12 @@ func TestTablesSumTheRuns(t *testing.T) {
 	for _, want := range []string{
 		"| rolling restart | 1,005 | 0 / 0 / 0 | 0 / 0 / 0 | 7 / 30 / 6 |",
 		"| 1, 2, 4 | 9 |\n",
-		"| rolling restart without `--resp-wait` | 335 | 0 / 0 / 0 | 0 / 0 / 0 | 50 / 10 / 2 |",
+		"| rolling restart with `--resp-wait 0` | 335 | 0 / 0 / 0 | 0 / 0 / 0 | 50 / 10 / 2 |",
 		"| rolling restart | 335 | 20 / 10 / 2 |",
 		"1,305 jobs on drystone (runs: 3)",
 		"|---|--:|--:|--:|--:|\n| drystone's queue | – | – | – | – |\n",
 		"| BullMQ | 10 | 21 | 33 | 11 |\n",
+		"| BullMQ | 10 | 51 | 33 | 11 |\n",
 		"INCOMPLETE: redis/2 did not finish",
 	} {
 		if !strings.Contains(out.String(), want) {

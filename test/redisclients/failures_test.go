@@ -105,7 +105,8 @@ func startFailing(t *testing.T) *failing {
 	f := &failing{t: t, certs: proc.NewCerts(t), redis: startRedis(t)}
 	f.tokens = must(os.ReadFile(filepath.Join(f.certs.Dir, "tokens")))
 	f.cluster = proc.StartSecure(t, proc.Options{
-		RESP: true, Flags: []string{"--election", "1500ms", "--max-inflight-bytes", "2MiB"},
+		RESP:  true,
+		Flags: []string{"--election", "1500ms", "--max-inflight-bytes", "2MiB", "--resp-wait", "0"},
 	}, f.certs)
 	f.leader = f.cluster.WaitLeader()
 	f.leader.WaitStatus("the cluster version", func(s api.Status) bool {

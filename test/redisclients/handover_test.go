@@ -22,7 +22,7 @@ const handoverClients = 8 // of each kind
 // leader, while go-redis works behind Sentinel with its defaults. `make failover` runs the full
 // form.
 //
-// `make failover ONLY=resp-wait` has 30 transfers and 15 stops, with and without --resp-wait. The
+// `make failover ONLY=resp-wait` has 30 transfers and 15 stops, with a wait of 0 and of 20 s. The
 // test fails if a job is lost or doubled, or if a client gets an error. It can fail on an
 // overloaded machine, because a node waits only a second for the rest of a pipeline. So it
 // does not run beside the other tests of this package.

@@ -59,7 +59,7 @@ func TestHousekeeping(t *testing.T) {
 	needFailoverPrograms(t)
 	c := proc.Start(t, proc.Options{Nodes: *housekeepingNodes, RESP: true,
 		Env:   []string{proc.ElectionVariable + "=" + proc.DefaultElection},
-		Flags: append(strings.Fields(*housekeepingFlags), "--resp-wait", "20s")})
+		Flags: strings.Fields(*housekeepingFlags)})
 	leader := c.WaitLeader()
 	ready := func(s api.Status) bool { return s.ClusterVersion == api.ClusterVersion }
 	term := leader.WaitStatus("the cluster version", ready).Term

@@ -75,8 +75,7 @@ func startManualCluster(t *testing.T) manualCluster {
 	must(0, os.WriteFile(filepath.Join(dir, "ca.pem"), ca, 0o600))
 	token := must(exec.Command(proc.Binary(t), "token", "add", "jobs", "--role", "write",
 		"--tokens", filepath.Join(certs.Dir, "tokens")).Output())
-	flags := append([]string{"--resp-wait", "20s"}, stableLeader...)
-	c := proc.StartSecure(t, proc.Options{Nodes: 3, RESP: true, Flags: flags}, certs)
+	c := proc.StartSecure(t, proc.Options{Nodes: 3, RESP: true, Flags: stableLeader}, certs)
 	var nodes []string
 	for _, n := range c.Nodes {
 		n.WaitStatus("the cluster version", func(s api.Status) bool {

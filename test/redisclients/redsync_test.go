@@ -18,7 +18,7 @@ import (
 // are cut off. The lock never expires, so its exclusion depends on no clock.
 func TestRedsyncPartitions(t *testing.T) {
 	t.Parallel()
-	b := startDrystoneBroker(t)
+	b := startDrystoneBroker(t, "--resp-wait", "0") // a cut-off node refuses, and does not stall
 	lockAt := func(server int, name string) *redsync.Mutex {
 		to := b.server(server)
 		c := redis.NewClient(&redis.Options{Addr: to.address, Password: to.token, TLSConfig: to.tls,

@@ -30,12 +30,21 @@ func TestSentinel(t *testing.T) {
 	scripts := installScripts(t)
 	var all sync.WaitGroup // they mostly wait, so they run at once on any number of cores
 	defer all.Wait()
-	for _, secure := range []bool{false, true} {
+	for _, c := range []struct {
+		name     string
+		secure   bool
+		flags    []string
+		cutLimit time.Duration
+	}{
+		{"defaults", false, nil, 25 * time.Second},
+		{"no wait", false, []string{"--resp-wait", "0"}, 10 * time.Second},
+		{"no wait, secure", true, []string{"--resp-wait", "0"}, 10 * time.Second},
+	} {
 		all.Go(func() {
-			t.Run(fmt.Sprint("secure=", secure), func(t *testing.T) {
-				f := startFailover(t, secure, scripts)
+			t.Run(c.name, func(t *testing.T) {
+				f := startFailover(t, c.secure, scripts, c.flags...)
 				f.interrupt("kill", 2*time.Second, (*proc.Node).Kill, func(n *proc.Node) { n.Start() })
-				f.interrupt("cut", 10*time.Second,
+				f.interrupt("cut", c.cutLimit,
 					func(n *proc.Node) { f.fault(n, "POST", fmt.Sprintf(`{"cut":[%d]}`, n.ID)) },
 					func(n *proc.Node) { f.fault(n, "DELETE", "") })
 			})
@@ -83,8 +92,8 @@ func (w *writer) awaitOther(t *testing.T, than uint64) (node uint64, since time.
 	}
 }
 
-func startFailover(t *testing.T, secure bool, scripts string) *failover {
-	c, nodes := startCluster(t, secure, "--enable-faults")
+func startFailover(t *testing.T, secure bool, scripts string, flags ...string) *failover {
+	c, nodes := startCluster(t, secure, append(flags, "--enable-faults")...)
 	f := &failover{t: t, cluster: c, access: nodes[0]}
 	sentinels := []string{c.WaitLeader().RESP} // first, so that clients lose a sentinel too
 	for _, n := range c.Followers() {

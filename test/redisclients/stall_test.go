@@ -14,11 +14,39 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// TestStallWithDefaults stalls the majority for longer than go-redis waits before it resends.
+// TestStallWithDefaults stalls the majority for longer than a command waits with --resp-wait 0. A
+// script that takes a job must get its reply, as it does on Redis, because its job is not put back.
 func TestStallWithDefaults(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	c, ctx := proc.Start(t, proc.Options{Nodes: 3, RESP: true}), context.Background()
+	leader, followers := c.WaitLeader(), c.Followers()
+	r := redis.NewClient(&redis.Options{Addr: leader.RESP, ReadTimeout: proc.Timeout, MaxRetries: -1})
+	defer r.Close()
+	must(r.RPush(ctx, "due", "job").Result())
+	for _, n := range followers {
+		n.Pause()
+	}
+	var scheduler sync.WaitGroup
+	scheduler.Go(func() {
+		job, err := r.Eval(ctx, "return redis.call('lpop', KEYS[1])", []string{"due"}).Text()
+		if job != "job" {
+			t.Errorf("the script returned %q, %v", job, err)
+		}
+	})
+	time.Sleep(4 * time.Second)
+	for _, n := range followers {
+		n.Resume()
+	}
+	scheduler.Wait()
+}
+
+// TestStallWithoutWait stalls the majority for longer than go-redis waits before it resends.
+func TestStallWithoutWait(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	c := proc.Start(t, proc.Options{Nodes: 3, RESP: true, Flags: []string{"--resp-wait", "0"}})
+	ctx := context.Background()
 	leader, followers := c.WaitLeader(), c.Followers()
 	connect := func() *redis.Client {
 		client := redis.NewClient(&redis.Options{Addr: leader.RESP})

@@ -142,6 +142,7 @@ func (c *cluster) serveArgs(i int, engine string) []string {
 		"--cluster", strings.Join(members, ","), "--resp", n.RESP, "--engine", engine,
 		"--segment-bytes", "64KiB", "--trailing-bytes", "4KiB", "--snapshot-entries", "100",
 		"--request-retention", "2m",
+		"--resp-wait", "0", // an error states an outcome that can be checked, and a close does not
 	)
 	if c.routers != nil {
 		args = append(args, "--peer", n.Peer, "--advertise-peer", c.routers[i].Addr().String())

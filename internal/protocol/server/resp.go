@@ -12,6 +12,10 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 )
 
+// DefaultRESPWait is the default of --resp-wait. Job libraries lose a job if a command fails while
+// the job is in flight, so a command outlasts an election or a short stall.
+const DefaultRESPWait = 20 * time.Second
+
 // Protocol is a server for a client protocol other than HTTP, such as the Redis protocol.
 type Protocol interface {
 	// Serve accepts connections until the listener fails. It returns nil after Shutdown.

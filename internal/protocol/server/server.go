@@ -107,7 +107,8 @@ type Config struct {
 	NewRESP func(Port) Protocol
 	// Sentinel, if not nil, is like RESP for a port that is only a sentinel. It requires RESP.
 	Sentinel net.Listener
-	// RESPWait, if not 0, is how long its commands wait in an outage, in place of an error.
+	// RESPWait, if not 0, is how long its commands wait in an outage, in place of an error. Users get
+	// DefaultRESPWait.
 	RESPWait time.Duration
 }
 

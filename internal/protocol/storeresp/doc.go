@@ -46,7 +46,8 @@
 // unknown gets UNKNOWN, before the clients' own timeouts. A connection whose commands have been
 // refused for a second, or that was blocked at a node that is cut off, is closed, so that its
 // client reconnects. For pops and blocking commands, during a planned stop, and with --resp-wait,
-// the node closes the connection instead of sending such an error: outage.go has the table.
+// which is on by default, the node closes the connection instead of sending such an error:
+// outage.go has the table.
 //
 // # How to read it
 //
