@@ -101,6 +101,18 @@ func TestDeleteKeepsLimitAndPause(t *testing.T) {
 	}
 }
 
+// The dashboard warns that this deletion ends the limit, and wrong_type advises it to free a name.
+func TestDeleteObjectEndsLimitAndPause(t *testing.T) {
+	s := newCurrentStore(t)
+	s.call("lpush q a")
+	s.request(native.SetLimit{Stack: "q", Limit: hourly})
+	s.request(native.Pause{CreateStack: native.CreateStack{Stack: "q"}})
+	reply := s.do(redis.DeleteObject{Describe: redis.Describe{Name: "q"}})
+	if reply.Code != execution.OK || s.Bytes() != 0 {
+		t.Errorf("the deletion returns %v, and leaves %d bytes", reply.Code, s.Bytes())
+	}
+}
+
 func TestDeleteEndsLimitAtVersion15(t *testing.T) {
 	s := newCurrentStore(t)
 	s.ctx.Version = api.KeepsLimitsSince - 1

@@ -115,7 +115,7 @@ func (r redisRules) do(argument any) execution.Reply {
 	case redis.ReadObject:
 		return r.readObject(c)
 	case redis.DeleteObject:
-		return r.do(native.DeleteKey{Key: c.Name})
+		return r.deleteObject(c.Name)
 	case redis.Scan:
 		return r.scan(c, 0)
 	case redis.ScanType:
@@ -238,6 +238,14 @@ func (r redisRules) delete(names ...string) (reply execution.Reply) {
 			r.clear(name)
 			reply.Size++
 		}
+	}
+	return reply
+}
+
+func (r redisRules) deleteObject(name string) execution.Reply {
+	reply := r.do(native.DeleteKey{Key: name})
+	if reply.Code == execution.OK && r.raw(name) != nil {
+		r.put(name, nil)
 	}
 	return reply
 }

@@ -199,9 +199,13 @@ func previewEntry(encoded string) string {
 	return string(text)
 }
 
-// DeleteObject deletes a name, as DEL does.
+// DeleteObject deletes a name. Unlike DEL, it also ends the limit and the pause of a stack.
 type DeleteObject struct{ Describe }
 
 func deleteObject(x *Execution, ctx *statemachine.Context, c DeleteObject) Reply {
-	return deleteOne(x, ctx, native.DeleteKey{Key: c.Name})
+	r := deleteOne(x, ctx, native.DeleteKey{Key: c.Name})
+	if emptied, found := x.Stack(c.Name); found && r.Code == execution.OK {
+		x.DeleteStack(emptied)
+	}
+	return r
 }
