@@ -754,6 +754,7 @@ end
 class LeaseFetch
   private_class_method def self.protect_sets(config)
     Scheduler.use_at_launch(Sidekiq::VERSION.to_i >= 7 ? config : config.options)
+    Sidekiq::JobSet.prepend(Hiding)
     Sidekiq::JobRetry.prepend(RetryGuard)
   end
 
@@ -933,7 +934,7 @@ class LeaseFetch
     # No error of a middleware may end the thread, or its job would stop every process's scheduler.
     def enqueue(entry)
       job = entry.parse
-      job ? entry.move(Client.new.commands_for(job)) : bury(entry)
+      job ? entry.move(Hiding.hide(entry) { Client.new.commands_for(job) }) : bury(entry)
     rescue Exception => e # rubocop:disable Lint/RescueException
       @failure ||= e
       Sidekiq.logger.warn("cannot enqueue job #{job&.[]('jid')} of #{entry.set}, " \
@@ -944,6 +945,26 @@ class LeaseFetch
       entry.move([["ZADD", "dead", Time.now.to_f, entry.text]])
       Sidekiq.logger.error("moved an entry of #{entry.set} to the dead set: it is not a valid job")
     end
+  end
+
+  # Hides a claimed job from Sidekiq's API while that job passes the client middleware. Otherwise, a
+  # middleware that looks for duplicates would find the job itself, and drop or delete it.
+  module Hiding
+    def self.hide(entry)
+      Thread.current.thread_variable_set(:lease_fetch_claim, [entry.set, entry.text])
+      yield
+    ensure
+      Thread.current.thread_variable_set(:lease_fetch_claim, nil)
+    end
+
+    def each = super { yield _1 unless hidden?(_1) }
+    def fetch(*) = super.reject { hidden?(_1) }
+    def find_job(_jid) = super.then { _1 unless hidden?(_1) }
+    def scan(*) = block_given? ? super { yield _1 unless hidden?(_1) } : super
+
+    private
+
+    def hidden?(job) = Thread.current.thread_variable_get(:lease_fetch_claim) == [name, job&.value]
   end
 
   # Sidekiq's API and Web UI also remove a job before they retry, enqueue or kill it. They run in

@@ -164,7 +164,7 @@ func TestSidekiqSchedulerMiddleware(t *testing.T) {
 		  when "deferred" then job["at"] = 4e9
 		  when "rerouted" then job["queue"] = "other"
 		  when "rescheduled"
-		    entry = Sidekiq::ScheduledSet.new.find_job(value)
+		    entry = Thread.new { Sidekiq::ScheduledSet.new.find_job(value) }.value
 		    Sidekiq.redis { _1.call("ZADD", "schedule", 4e9, entry.value) } && false
 		  else value != "dropped"
 		  end
@@ -184,6 +184,26 @@ func TestSidekiqSchedulerMiddleware(t *testing.T) {
 	if runs := strings.Count(w.log(), "started "); runs != 2 {
 		t.Errorf("%d jobs ran, want 2", runs)
 	}
+}
+
+// A middleware that looks for duplicates finds the other jobs of the set, but not the due job.
+func TestSidekiqSchedulerDuplicates(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	jobs := []string{"each", "fetch", "find_job", "scan", "replaces"}
+	a.addDue("schedule", jobs...)
+	a.runRedis("ZADD", "schedule", "4e9", `{"class":"Job","args":["replaces"],"jid":"1"}`)
+	a.setGem(eagerScheduler + `
+		middleware do |_, value|
+		  set = Sidekiq::ScheduledSet.new
+		  case value
+		  when "each" then set.none? { _1.jid == value }
+		  when "fetch" then set.fetch(0..5e9, value).empty?
+		  when "find_job" then set.find_job(value).nil?
+		  when "scan" then set.scan(value).none?
+		  else set.select { _1.args.first == value }.each(&:delete)
+		  end
+		end`)
+	a.wantSingleRuns(jobs, a.startWorker("{}"))
 }
 
 // Three processes share a backlog, and each job passes the middleware once.
