@@ -973,12 +973,14 @@ class LeaseFetch
     # Sidekiq 7.3 and later use this method for retry_all and kill_all.
     def pop_each
       rank = 0
+      errors = []
       size.times do
         text, score = Sidekiq.redis { _1.call("ZRANGE", name, rank, rank, "WITHSCORES") }.flatten
         break unless text
 
-        rank += 1 unless transfer(text, score) { yield text, score }
+        rank += 1 unless defer_error(errors) { transfer(text, score) { yield text, score } }
       end
+      raise errors.first if errors.any?
     end
 
     # JobSet#each corrects its pages by @_size.
@@ -986,6 +988,17 @@ class LeaseFetch
       Entry.new(name, text, score).transfer(&).tap { |moved| @_size -= 1 if moved }
     end
 
+    # Earlier versions retry the jobs one by one, until the set is empty.
+    unless Sidekiq::JobSet.method_defined?(:pop_each)
+      [Sidekiq::RetrySet, Sidekiq::DeadSet].each do |set|
+        set.remove_method(:retry_all)
+        set.define_method(:retry_all) do
+          errors = []
+          each { |job| defer_error(errors) { job.retry } } while errors.empty? && size.positive?
+          raise errors.first if errors.any?
+        end
+      end
+    end
     Sidekiq::JobSet.prepend(self)
     # This method is replaced in its class, so that the modules that gems prepend still wrap it.
     Sidekiq::SortedEntry.class_eval do
@@ -994,6 +1007,17 @@ class LeaseFetch
       private
 
       def remove_job = parent.transfer(value, score) { yield value }
+    end
+
+    private
+
+    # A job that fails stays in its set, where it must not stop every "Retry All".
+    def defer_error(errors)
+      yield
+    rescue StandardError => e
+      size # In an outage, this raises, so that the other jobs do not each wait for their timeout.
+      errors[0] ||= e
+      false
     end
   end
 

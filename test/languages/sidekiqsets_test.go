@@ -286,6 +286,18 @@ func TestSidekiqTransfersAtQuota(t *testing.T) {
 	w.awaitLog("free: [2, 0, 0] 7\n")
 }
 
+// A job that the client middleware refuses stays in its set, and retry_all goes on to the others.
+func TestSidekiqTransfersPastFailure(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	a.addDue("dead", numberedJobs("job", 5)...)
+	a.setGem(eagerScheduler + `
+		middleware { |_, value| value != "job 2" || raise("refused") }
+		Sidekiq::DeadSet.new.retry_all rescue print $!.message
+		puts ": #{Sidekiq::DeadSet.new.size} dead, #{Sidekiq::Queue.new.size} enqueued"
+		exit`)
+	a.startWorker("null").awaitLog("refused: 1 dead, 4 enqueued\n")
+}
+
 // Two calls of retry_all and the scheduler compete for the same jobs.
 func TestSidekiqTransfersAtOnce(t *testing.T) {
 	slow.Nightly(t)
