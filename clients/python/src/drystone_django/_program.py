@@ -50,12 +50,13 @@ def find_program(given: str) -> str:
         return given
     main = sys.modules["__main__"]
     file = Path(getattr(main, "__file__", None) or "")
-    names = [name for name in Path(given).parts if name != ".."]
+    names = [name for name in Path(os.path.normpath(given)).parts if name != ".."]
     if not names:
         return str(file.parent) if file.name == "__main__.py" else given
     for path in file, *file.parents, *map(Path, sys.path):
         is_program = path.is_file() or (path / "__main__.py").is_file()
-        if is_program and path.is_absolute() and list(path.parts[-len(names):]) == names:
+        parts = Path(os.path.normpath(path)).parts
+        if is_program and path.is_absolute() and list(parts[-len(names):]) == names:
             return str(path)
     return given
 

@@ -266,6 +266,10 @@ class PackagingTest(CommandTest):
         zipapp.create_archive(self.source, self.directory / "shop.pyz")
         self.assert_runs(self.directory.parent, f"{self.directory.name}/shop.pyz")
 
+    def test_script_behind_a_parent(self) -> None:
+        (self.source / "bin").mkdir()
+        self.assert_runs(self.source, "bin/../shop.py")
+
     def test_directory(self) -> None:
         self.assert_runs(self.source, ".")
 
