@@ -155,3 +155,26 @@ func TestWallExpiryDuringAPostponedStepBack(t *testing.T) {
 	s.wantReply("dbsize", ":1")
 	s.wantReply("set later 1 px 500; pexpiretime later", fmt.Sprint(":", s.ctx.Now+500))
 }
+
+// The keys are in another database than 0, and the wall clock reaches their end exactly.
+func TestWallExpiryOfOtherDatabasesBeforeAStepBack(t *testing.T) {
+	s := newCurrentStore(t)
+	for i := range 3 * keyspace.MaxExpired {
+		s.call(fmt.Sprintf("select 1; set %d 1 px 10", i))
+	}
+	s.stepWallClock(10)
+	s.Store = restored(t, s.Snapshot())
+	s.stepWallClock(-60_000)
+	s.wantReply("select 1; dbsize", ":0")
+}
+
+// After an outage that is longer than the cluster's whole life, a key ends before log time 0.
+func TestWallExpiryBeforeTheStartOfLogTime(t *testing.T) {
+	s := newCurrentStore(t)
+	s.call("set k 1 ex 10")
+	before := s.Bytes()
+	s.stepWallClock(int64(s.ctx.LogTime) + 60_000)
+	if s.Bytes() >= before {
+		t.Errorf("the expired key still takes %d bytes", s.Bytes())
+	}
+}
