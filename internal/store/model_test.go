@@ -300,6 +300,8 @@ func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 			ctx.Op += 2
 			ctx.LogTime += rapid.SampledFrom([]uint64{0, 1, 60, 0, 1, 300}).Draw(rt, "ms")
 			ctx.Now = 1<<40 + ctx.LogTime + rapid.SampledFrom(clockErrors).Draw(rt, "clock")
+			ctx.ClockMayLag = ctx.Version >= api.WallClockTTLsSince &&
+				rapid.IntRange(0, 4).Draw(rt, "may lag") == 0
 			if s.Due() != m.Due() {
 				rt.Fatalf("a key expires at %d, not %d", s.Due(), m.Due())
 			}

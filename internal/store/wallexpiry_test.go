@@ -27,6 +27,17 @@ func (s jobStore) wantReply(commands, want string) {
 	}
 }
 
+// A correction of a lagging wall clock must not release a lock early.
+func TestWallExpiryWhileTheClockMayLag(t *testing.T) {
+	s := newCurrentStore(t)
+	s.ctx.ClockMayLag = true
+	s.call(fmt.Sprint("set lock a nx px 15000; set dated a pxat ", s.ctx.Now+15_000))
+	s.ctx.ClockMayLag = false
+	s.stepWallClock(20_000)
+	s.wantReply("pttl lock", ":15000")
+	s.wantReply("exists dated", ":0")
+}
+
 func TestWallExpiryAcrossAnOutage(t *testing.T) {
 	for _, commands := range []string{
 		"set k 1 ex 10",

@@ -27,7 +27,8 @@ import (
 //
 // An entry of version 3 sets the cluster's wall clock. The leader writes such a correction when the
 // wall clock in the log is behind, or is more than a second ahead. Version 4 is used only for the
-// first entry of a restored cluster.
+// first entry of a restored cluster. Version 5 has the fields of version 4, and stands for
+// Entry.ClockMayLag.
 //
 // A request has one of these kinds, some of which need a later version of the batch format:
 //
@@ -68,7 +69,7 @@ import (
 // too, takes a new version. A batch has the lowest version that can hold it: nodes that know no
 // later one take part for as long as nobody uses what is new.
 const (
-	entryVersion = 4
+	entryVersion = 5
 	batchVersion = 5
 )
 
@@ -352,6 +353,8 @@ func EncodeEntry(dst []byte, e Entry) []byte {
 // version 3 no Lineage.
 func (e *Entry) version() byte {
 	switch {
+	case e.ClockMayLag:
+		return 5
 	case e.Lineage > 0:
 		return 4
 	case e.Calendar > 0:
@@ -372,7 +375,7 @@ func DecodeEntryInto(encoded []byte, batches [][]byte) (Entry, error) {
 	if err := decodeVersion(&d, entryVersion); err != nil {
 		return Entry{}, err
 	}
-	e := Entry{Stamp: d.Uint64()}
+	e := Entry{Stamp: d.Uint64(), ClockMayLag: encoded[0] == 5}
 	if encoded[0] >= 2 {
 		e.Raise = d.Uvarint()
 	}

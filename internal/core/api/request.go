@@ -116,6 +116,10 @@ type Entry struct {
 	// Lineage is not 0 in the first entry of a restored cluster, and is part of that cluster's ID.
 	// The entry raises the op to at least MinOp, before its batches.
 	Lineage, MinOp uint64
+
+	// ClockMayLag means that the members' clocks disagree, and that the log's wall clock may yet turn
+	// out to be behind. It needs cluster version WallClockTTLsSince.
+	ClockMayLag bool
 }
 
 // Outcome is what became of a request.

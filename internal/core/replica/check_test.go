@@ -174,6 +174,7 @@ func (w *world) applied(n *node, e *raft.Entry) {
 			w.checkFirst(entry)
 		}
 		w.stamps[p.Index], w.stamped = entry.Stamp, p.Index
+		w.lastEntry = entry
 	}
 	for _, batch := range entry.Batches {
 		w.noteBatch(batch)

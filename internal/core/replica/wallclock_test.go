@@ -99,11 +99,49 @@ func TestWallClockAfterAnOutage(t *testing.T) {
 // Each step forward brings the end of a TTL closer, so even a small error must not enter the log.
 func TestWallClockIgnoresASlightlyFastLeader(t *testing.T) {
 	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
-	nodes[0].setClockError(ownClockMs - 100)
+	nodes[0].setClockError(ownClockMs - 20)
 	w.wantClockError(0)
 	nodes[2].crash()
 	w.run(2 * clockSampleMs)
 	w.wantClockError(0)
+}
+
+// After an outage, one slow clock and one missing clock hide that the log's wall clock is behind.
+func TestWallClockMayLag(t *testing.T) {
+	for version, wantMark := range map[uint64]bool{
+		api.WallClockTTLsSince - 1: false, api.WallClockTTLsSince: true,
+	} {
+		w, nodes := clockWorld(t, 3, version)
+		w.wantLagMark(false)
+		nodes[0].setClockError(dayMs) // one wrong clock beside two right ones
+		w.run(2 * clockSampleMs)
+		w.wantLagMark(false)
+
+		nodes[2].crash()
+		nodes[1].setClockError(-dayMs)
+		nodes[0].setClockError(20_000)
+		w.run(2 * clockSampleMs)
+		w.wantClockError(0)
+		w.wantLagMark(wantMark)
+
+		nodes[2].start()
+		nodes[2].setClockError(20_000)
+		w.run(2 * clockSampleMs)
+		w.wantClockError(20_000)
+		w.wantLagMark(false)
+	}
+}
+
+// wantLagMark writes, and checks the api.Entry.ClockMayLag of that entry.
+func (w *world) wantLagMark(want bool) {
+	w.t.Helper()
+	l := w.elect()
+	write := w.push(l, 0)
+	l.pump()
+	w.until(1000, "a write", func() bool { return write.outcome == api.Applied })
+	if w.lastEntry.ClockMayLag != want {
+		w.t.Errorf("the entry has ClockMayLag %v", w.lastEntry.ClockMayLag)
+	}
 }
 
 // A deadline on the wall clock may have passed during the outage.

@@ -14,6 +14,8 @@ import (
 // A world is a cluster of whole replicas, the real core and the real state machine under a
 // network, disks and appliers that a seed decides. Events run in order of (time, sequence).
 type world struct {
+	lastEntry api.Entry // the newest entry that a node has applied
+
 	t        testing.TB
 	rng      *rand.Rand
 	o        options

@@ -62,7 +62,9 @@ func (s *State) applyCommandEntry(entry *api.Entry) (own []BatchDone, skipped []
 	s.evictExpired()
 	s.expireMachineData(wallClockChanged)
 
+	s.context.ClockMayLag = entry.ClockMayLag
 	own, skipped = s.runBatches()
+	s.context.ClockMayLag = false
 	s.scratch.release()
 	s.trimKeptResults()
 	return own, skipped

@@ -23,6 +23,9 @@ type Context struct {
 	// Now is the cluster's wall-clock time in ms since 1970, accurate to about a second. It may jump
 	// in either direction. It is 0 before cluster version 3, when the log had no wall clock.
 	Now uint64
+	// ClockMayLag is api.Entry.ClockMayLag, for a command. Now may then jump forward later, by time
+	// that had passed before the command.
+	ClockMayLag bool
 	// ClockFloor is a copy of Point.ClockFloor, which keeps SteadyNow from going back.
 	ClockFloor uint64
 	// ReadTime is the leader's log time at a query, or 0 if the time is not known.

@@ -32,6 +32,7 @@ type Log struct {
 	marks Past[stream, mark]
 
 	lastCalendar uint64 // as of the entry before
+	ClockMayLag  bool   // the caller sets it for each entry, like Calendar
 	steps        int64  // of the scripts of the last entry
 	provisional  bool   // see statemachine.Outcome; of the last command
 }
@@ -192,6 +193,7 @@ func (l *Log) ContextAt(index uint64) *statemachine.Context {
 	if m.Calendar > 0 {
 		ctx.Now = m.Calendar + m.LogTime
 	}
+	ctx.ClockMayLag = l.ClockMayLag && index == l.Index
 	return ctx
 }
 

@@ -275,7 +275,11 @@ func (r redisRules) deadline(name string, e redis.Expiry) (at uint64, past bool)
 	if e.Ms <= 0 {
 		return r.ctx.LogTime, true
 	}
-	return redisDeadline(r.ctx, uint64(min(e.Ms, 1<<62))), false
+	ms := uint64(min(e.Ms, 1<<62))
+	if e.Mode == redis.After && r.ctx.ClockMayLag {
+		return r.ctx.LogTime + ms, false
+	}
+	return redisDeadline(r.ctx, ms), false
 }
 
 // setDeadline sets the expiry time of an existing object. If past is true, it deletes the object.

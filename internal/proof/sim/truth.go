@@ -71,6 +71,7 @@ func (t *truth) apply(e *raft.Entry) {
 		w.check.raised(e.Index, entry.Raise)
 	}
 	t.Calendar = cmp.Or(entry.Calendar, t.Calendar)
+	t.ClockMayLag = entry.ClockMayLag
 	done := t.Apply(entry.Stamp, entry.Raise, batches)
 	t.checkWallClock()
 	t.checkLimits()

@@ -27,6 +27,15 @@ func (e *Editor) WallDeadline(logTime uint64) uint64 {
 	return wallBase + unixMs
 }
 
+// DeadlineAfter returns the deadline for a TTL of ms. That is a wall-clock deadline, unless the
+// wall clock may lag: its correction would then end the TTL early, as log time never does.
+func (e *Editor) DeadlineAfter(ctx *statemachine.Context, ms uint64) uint64 {
+	if ctx.ClockMayLag {
+		return ctx.LogTime + ms
+	}
+	return e.WallDeadline(ctx.LogTime + ms)
+}
+
 // LogTimeOf returns the log time at which a deadline passes, or 0 if the deadline is 0. After a
 // long outage, a wall-clock deadline may lie before the start of log time. The result is then 1.
 func (d *Databases) LogTimeOf(deadline uint64) uint64 {

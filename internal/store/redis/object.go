@@ -103,7 +103,11 @@ func (e Expiry) deadline(
 	if e.Ms <= base {
 		return ctx.LogTime, true
 	}
-	return x.WallDeadline(ctx.LogTime + min(uint64(e.Ms-base), keyspace.LongestTTL)), false
+	ms := min(uint64(e.Ms-base), keyspace.LongestTTL)
+	if e.Mode == At {
+		return x.WallDeadline(ctx.LogTime + ms), false
+	}
+	return x.DeadlineAfter(ctx, ms), false
 }
 
 // NoFields implements Fields for the arguments of operations that only Redis has. They have no HTTP
