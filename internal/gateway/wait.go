@@ -33,7 +33,6 @@ func (c *Call) wait(ctx context.Context) {
 	c.chargeAwaitedNames()
 	release, e := c.ReserveWait()
 	if e != nil {
-		e.AtWaitLimit = true
 		c.Fail(e)
 		return
 	}

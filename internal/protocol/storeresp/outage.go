@@ -113,14 +113,16 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 
 // isOutage reports whether an error is caused by an outage, a stop or a long-running request, and
 // not by a limit of a healthy node. With --resp-wait, an overload counts as an outage too, because
-// the requests that pile up behind a long-running request can overload the node.
+// the requests that pile up behind a long-running request can overload the node. The limit on
+// blocked requests does not, because their retries would hold the connections that it keeps free.
 func (c *conn) isOutage(e *gateway.Error) bool {
 	switch e.Code {
 	case api.CodeOverload:
 		status, _ := c.server.Gateway.LocalStatus()
 		scripted := c.call != nil && c.call.Operation != nil && c.call.IsScripted()
 		return e == errBehindUnknown || e == errManyReturns || scripted ||
-			status.StaleMs > status.SilentMs || c.defaultPolicy().waits && e != c.refusal
+			status.StaleMs > status.SilentMs ||
+			c.defaultPolicy().waits && e != c.refusal && !e.AtWaitLimit
 	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeDraining, api.CodeQuarantined,
 		api.CodeExpired, gateway.CodeBehind:
 		return true
