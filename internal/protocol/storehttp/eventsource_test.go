@@ -107,6 +107,18 @@ func TestEventSourceRuleSparesOtherRequests(t *testing.T) {
 	}
 }
 
+// nginx would take an aborted connection for a failure of the node.
+func TestEventSourceIsNotAbortedBehindAProxy(t *testing.T) {
+	t.Parallel()
+	f := apitest.Start(t)
+	f.Service.With(func(s *webtest.Service) { s.Refuse = api.CodeNoLeader })
+	headers := []string{"Accept", "text/event-stream", "X-Forwarded-For", "192.0.2.1"}
+	f.Call("GET", "/v1/watch", nil, headers...).WantProblem(t, 503, "no_leader", "not_applied")
+	if reply := f.Call("GET", "/v1/watch?from=1", nil, headers...); reply.Status != 200 {
+		t.Errorf("a request with a start position got %d", reply.Status)
+	}
+}
+
 func TestEventSourceKeepsItsIDWithinAWrite(t *testing.T) {
 	f := apitest.Start(t)
 	f.JSON("POST", "/v1/txn", `{"then":[{"do":"incr","key":"a"},{"do":"incr","key":"b"}]}`)

@@ -176,7 +176,7 @@ func (x *Exchange) serve(route *Route) {
 		x.plainErrors = true
 		route.PlainErrors(x)
 	}
-	x.eventSource = route != nil && route.Events && isEventSource(r)
+	x.eventSource = route != nil && route.Events && isEventSource(r) && canDefer(r)
 	if !x.checkTLS() || !x.checkOrigin() || !x.checkConnectionLimit() {
 		return
 	}

@@ -29,13 +29,22 @@ func isEventSource(r *http.Request) bool {
 	return r.Method == http.MethodGet && err == nil && media == streamType[0]
 }
 
+// hasStartPosition reports whether a request for a stream names the position at which it starts.
+func hasStartPosition(r *http.Request) bool {
+	return r.Header.Get("Last-Event-ID") != "" || r.URL.Query().Has("from")
+}
+
+// canDefer reports whether deferEventSource works for a request. An abort does not work through a
+// proxy, which turns it into a 502. nginx then also avoids the node for 10 s, for all its clients.
+func canDefer(r *http.Request) bool { return hasStartPosition(r) || !isForwarded(r) }
+
 // deferEventSource makes an EventSource retry its request later, in place of the transient error e.
 //
 // If the request names its start position, the response is a stream without events. Otherwise the
 // connection is aborted, and the function does not return. A stream would fire the event "open",
 // after which the program expects every change, but the retry would start at a later position.
 func (x *Exchange) deferEventSource(e *gateway.Error) {
-	if x.r.Header.Get("Last-Event-ID") == "" && !x.r.URL.Query().Has("from") {
+	if !hasStartPosition(x.r) {
 		panic(http.ErrAbortHandler)
 	}
 	if s, ok := x.api.gateway.LocalStatus(); ok && x.isAuthenticated() { // as in every watch

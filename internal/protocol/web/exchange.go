@@ -34,7 +34,7 @@ type Exchange struct {
 	headerValues headerValues
 
 	plainErrors bool // send errors as plain text; see Route.PlainErrors
-	eventSource bool // an EventSource asks for a stream; see Route.Events
+	eventSource bool // an EventSource can be made to retry; see Route.Events
 	begun       bool // the Drystone-Timeout header has been applied
 	bodyEnded   bool // no part of the body is left to read
 	responded   bool // the response has started

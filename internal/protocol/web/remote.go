@@ -13,10 +13,8 @@ const testRemoteAddr = "192.0.2.1:1234"
 // isRemote reports whether a request has come through a proxy, or has arrived at an address that
 // other machines may reach.
 func isRemote(r *http.Request) bool {
-	for _, name := range [...]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
-		if r.Header[name] != nil {
-			return true
-		}
+	if isForwarded(r) {
+		return true
 	}
 	switch local := r.Context().Value(http.LocalAddrContextKey).(type) {
 	case *net.UnixAddr:
@@ -33,4 +31,14 @@ func isRemote(r *http.Request) bool {
 func isLoopback(address string) bool {
 	ip, err := netip.ParseAddr(hostOf(address))
 	return err == nil && ip.IsLoopback()
+}
+
+// isForwarded reports whether a request has a header that shows that it has come through a proxy.
+func isForwarded(r *http.Request) bool {
+	for _, name := range [...]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
+		if r.Header[name] != nil {
+			return true
+		}
+	}
+	return false
 }
