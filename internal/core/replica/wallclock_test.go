@@ -132,6 +132,17 @@ func TestWallClockMayLag(t *testing.T) {
 	}
 }
 
+func TestWallClockOfFarNodesDoesNotLag(t *testing.T) {
+	w, nodes := clockWorld(t, 3, api.WallClockTTLsSince)
+	w.o.netMin, w.o.netMax = 150, 150
+	w.run(2 * clockSampleMs)
+	for _, n := range nodes {
+		n.setClockError(20_000) // the log's clock is behind, as after an outage
+	}
+	w.run(2 * clockSampleMs)
+	w.wantLagMark(false)
+}
+
 // wantLagMark writes, and checks the api.Entry.ClockMayLag of that entry.
 func (w *world) wantLagMark(want bool) {
 	w.t.Helper()
