@@ -754,7 +754,6 @@ end
 class LeaseFetch
   private_class_method def self.protect_sets(config)
     Scheduler.use_at_launch(Sidekiq::VERSION.to_i >= 7 ? config : config.options)
-    Sidekiq::JobSet.prepend(Hiding)
     Sidekiq::JobRetry.prepend(RetryGuard)
   end
 
@@ -835,12 +834,12 @@ class LeaseFetch
 
     # Yields to a block that stores the job elsewhere, and removes the job afterwards. It reports
     # false without yielding if the job is gone, or another process is moving it.
-    def transfer
+    def transfer(&)
       return false if run(LOCK, [set, lock], text, @score, SecureRandom.hex, CLAIM_SECONDS).zero?
 
       begin
         remove unless parse # An invalid entry would otherwise stop every "Retry All".
-        yield
+        Hiding.hide(self, &)
         remove
       ensure
         Sidekiq.redis { _1.call("DEL", lock) }
@@ -947,14 +946,15 @@ class LeaseFetch
     end
   end
 
-  # Hides a claimed job from Sidekiq's API while that job passes the client middleware. Otherwise, a
-  # middleware that looks for duplicates would find the job itself, and drop or delete it.
+  # Hides a job from Sidekiq's API while it passes the client middleware. Otherwise, a middleware
+  # that looks for duplicates would find the job itself, and drop or delete it.
   module Hiding
     def self.hide(entry)
+      outer = Thread.current.thread_variable_get(:lease_fetch_claim)
       Thread.current.thread_variable_set(:lease_fetch_claim, [entry.set, entry.text])
       yield
     ensure
-      Thread.current.thread_variable_set(:lease_fetch_claim, nil)
+      Thread.current.thread_variable_set(:lease_fetch_claim, outer)
     end
 
     def each = super { yield _1 unless hidden?(_1) }
@@ -999,7 +999,7 @@ class LeaseFetch
         end
       end
     end
-    Sidekiq::JobSet.prepend(self)
+    Sidekiq::JobSet.prepend(self, Hiding)
     # This method is replaced in its class, so that the modules that gems prepend still wrap it.
     Sidekiq::SortedEntry.class_eval do
       remove_method :remove_job

@@ -298,6 +298,22 @@ func TestSidekiqTransfersPastFailure(t *testing.T) {
 	a.startWorker("null").awaitLog("refused: 1 dead, 4 enqueued\n")
 }
 
+// A middleware that drops duplicates must not find the job that is being retried or enqueued.
+func TestSidekiqTransfersDuplicates(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	a.addDue("schedule", "scheduled")
+	a.addDue("retry", "first", "second", "third")
+	a.setGem(eagerScheduler + `
+		sets = [Sidekiq::ScheduledSet, Sidekiq::RetrySet]
+		middleware { |_, value| sets.all? { |set| set.new.none? { _1.jid == value } } }
+		Sidekiq::ScheduledSet.new.first.add_to_queue
+		Sidekiq::RetrySet.new.first.retry
+		Sidekiq::RetrySet.new.retry_all
+		puts "#{sets.sum { _1.new.size }} left, #{Sidekiq::Queue.new.size} enqueued"
+		exit`)
+	a.startWorker("null").awaitLog("0 left, 4 enqueued\n")
+}
+
 // Two calls of retry_all and the scheduler compete for the same jobs.
 func TestSidekiqTransfersAtOnce(t *testing.T) {
 	slow.Nightly(t)
