@@ -55,7 +55,7 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 	accepted := []any{
 		nil, struct{}{}, struct{ _ int }{}, hidden{}, (*hidden)(nil), []hidden{{}}, []hidden{},
 		struct{ *Hidden }{}, struct{ *Hidden }{&Hidden{}}, visible{}, partial{order: 1},
-		skipping{Cache: "a", visible: visible{1}}, tagged{order: 1}, &encodedAsEmpty{cache: 1},
+		skipping{Cache: "a", visible: visible{1}}, tagged{1, hidden{}}, &encodedAsEmpty{cache: 1},
 		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), "{}", map[string]int{},
 	}
 	jobs := NewJobs[any](nil, "jobs")
