@@ -169,7 +169,7 @@ const (
 	UniqueInGroup  Mark = "unique in group"
 	DelayedInGroup Mark = "delayed in group"
 	// JobGroupsUpgraded is reached by a push into a job group, in a cluster that was upgraded from
-	// version 14.
+	// the previous cluster version.
 	JobGroupsUpgraded Mark = "groups upgraded"
 	// StartedUnbounded and the next two marks are reached when a job of a job group is reserved, with
 	// a concurrency of 0, 1, and 2 or more.

@@ -231,7 +231,8 @@ func (s *Store) markJobGroups(command []byte, result *api.Result) {
 			s.Reach(workload.PushedInGroup)
 			s.reachIf(r.Job > 0, workload.UniqueInGroup)
 			s.reachIf(r.Delayed > 0, workload.DelayedInGroup)
-			s.reachIf(s.hadVersion14 && s.log.Version >= api.CancelFromBackSince, workload.JobGroupsUpgraded)
+			s.reachIf(s.hadPreviousVersion && s.log.Version == api.ClusterVersion,
+				workload.JobGroupsUpgraded)
 		}
 	case *native.Cancel:
 		s.reachIf(c.Group != "" && r.Moved > 0, workload.JobGroupCancelled)

@@ -94,6 +94,6 @@ func (s *Store) markUpgrade() {
 		}
 	}
 	s.hadVersion12 = s.hadVersion12 || s.log.Version == api.InheritTokensSince-1
-	s.hadVersion14 = s.hadVersion14 || s.log.Version == api.CancelFromBackSince-1
+	s.hadPreviousVersion = s.hadPreviousVersion || s.log.Version == api.PreviousVersion
 	s.version = s.log.Version
 }

@@ -31,8 +31,8 @@ type Store struct {
 	version uint64 // the cluster version at the last call of Observe
 	index   uint64 // the log index at that call
 
-	hadVersion12 bool // a command was applied under cluster version 12
-	hadVersion14 bool // a command was applied under cluster version 14
+	hadVersion12       bool // a command was applied under cluster version 12
+	hadPreviousVersion bool // a command was applied under api.PreviousVersion
 
 	hasDrawnBacklog bool // see drawBacklog
 }
