@@ -29,7 +29,7 @@ func TestTokensRiseThroughChainsOfRestores(t *testing.T) {
 					o.Flags = append(o.Flags, smallSegments)
 					return app.Start(o)
 				})
-				c.AwaitVersion(api.ClockOpsSince)
+				c.AwaitVersion(api.ClusterVersion)
 
 				var highestToken, highestOp uint64
 				write := func(link int) {
