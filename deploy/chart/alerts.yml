@@ -94,6 +94,14 @@ groups:
           summary: "{{ $labels.instance }} is excluded from its cluster"
           runbook_url: docs/operate/monitoring.md#drystonequarantined
 
+      - alert: DrystoneStatesDiffer
+        expr: drystone_warning{kind="states_differ"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} may have lost writes: the states of the service differ"
+          runbook_url: docs/operate/monitoring.md#drystonestatesdiffer
+
       - alert: DrystoneRepaired
         expr: >-
           increase(drystone_repairs_total[6h]) > 0
@@ -321,7 +329,7 @@ groups:
             /#queues{{ with $labels.queue }}?name={{ . | urlquery }}&tab=dead{{ end }}
 
       - alert: DrystoneWarning
-        expr: drystone_warning > 0
+        expr: drystone_warning{kind!="states_differ"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
