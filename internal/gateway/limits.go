@@ -59,7 +59,8 @@ func (e Encoding) MaxBytes(maxValueBytes uint64) uint64 {
 // reported as too large. An outdated, higher copy is harmless, because the state machine also
 // refuses oversized values.
 func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
-	if limit = e.MaxBytes(g.cachedValueLimit()); size > limit {
+	limit = e.MaxBytes(g.cachedValueLimit())
+	if size > limit {
 		limit = e.MaxBytes(g.refreshValueLimit())
 	}
 	return limit, size <= limit

@@ -168,7 +168,8 @@ func (r *Reader) Members(visit func(name []byte, value Reader) *gateway.Error) *
 	if e := r.expect('{', "an object, such as {…}"); e != nil {
 		return e
 	}
-	if r.skipSpace(); r.peek() == '}' {
+	r.skipSpace()
+	if r.peek() == '}' {
 		r.pos++
 		return nil
 	}
