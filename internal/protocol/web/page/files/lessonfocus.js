@@ -69,7 +69,7 @@ function stackOf(run, { stack }) {
 }
 
 /**
- * Returns a scene as a lesson draws it. style.css hides the words that it has not introduced.
+ * Returns a scene as a lesson draws it. raft.css hides the words that it has not introduced.
  * @type {(run:Run, scene:Scene)=>Scene}
  */
 export function simplifyScene(run, scene) {
