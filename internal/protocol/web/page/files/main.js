@@ -81,6 +81,7 @@ export class App {
       !(source instanceof RuleRecording)
     )
       history.pushState(null, "", "#raft");
+    this.dismissQuestion();
     this.source.close();
     this.source = source;
     this.memory.lesson?.close();
@@ -160,10 +161,16 @@ export class App {
    */
   confirm = (action, text) =>
     new Promise((answer) => {
-      this.question?.answer(false);
+      this.dismissQuestion();
       this.question = { action, text, answer };
-      this.draw();
     });
+
+  /** Closes the open confirmation, as if the user had declined it. */
+  dismissQuestion() {
+    this.question?.answer(false);
+    this.question = null;
+    this.draw();
+  }
 
   /** @param {string} text */
   say(text) {
@@ -308,7 +315,7 @@ export class App {
     );
   }
 
-  /** Sets the classes by which style.css lays out a lesson, and hides what it has not introduced. */
+  /** Sets the classes by which raft.css lays out a lesson, and hides what it has not introduced. */
   setLayout() {
     const run = this.view === "raft" && this.tab === "lessons" && this.memory.lesson;
     const { classList } = document.body;
@@ -431,7 +438,10 @@ function start() {
     if (e.dataTransfer?.files.length) app.open(e.dataTransfer.files[0]);
   });
   followLink(app);
-  window.addEventListener("hashchange", () => followLink(app));
+  window.addEventListener("hashchange", () => {
+    app.dismissQuestion();
+    followLink(app);
+  });
   setInterval(() => app.recording.trim(), 5000);
   setInterval(sampleQueues, 5000, app);
   const next = () => requestAnimationFrame(frame);
