@@ -114,3 +114,44 @@ func (p *tab) choose(file string, click chromedp.Action[chromedp.Void]) {
 		p.Fatal(err)
 	}
 }
+
+// No value in any field of an event makes the page fail: it shows the event, or skips its line.
+func TestMalformedRecording(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1)+"#model3", 1280, 800)
+	p.run("drystone.speed(1)")
+	p.wait("leader", "drystone.scene.leader?.state.commit > 0")
+	p.key("c", "push", "drystone.scene.nodes.every((n) => n.state.stack)")
+	p.run(`drystone.do([{ link: [1, 2], delay_ms: 5 }, { cut: [3] }].map(
+		(body) => ({ method: "POST", path: "v1/faults", body })))`)
+	p.wait("lost message", "drystone.recording.flights.some((f) => f.lost)")
+	problems := value[[]string](p, `(async () => {
+		const kindOf = (e) => e.kind + (e.role ?? e.type ?? Object.keys(e.fault ?? {}));
+		const events = [...new Map(drystone.recording.events.map((e) => [kindOf(e), e])).values()]
+			.map((e) => JSON.parse(JSON.stringify({ ...e, at: 1 })));
+		const paths = (value) => typeof value !== "object" || !value ? [] : Object.keys(value)
+			.flatMap((key) => [[key], ...paths(value[key]).map((path) => [key, ...path])]);
+		const problems = [];
+		for (const [i, path] of paths(events).filter((path) => path.length > 1).entries()) {
+			for (const bad of [undefined, null, "x", -1.5, [null], {}]) {
+				const copy = structuredClone(events);
+				path.slice(0, -1).reduce((value, key) => value[key], copy)[path.at(-1)] = bad;
+				drystone.told = "";
+				try {
+					await drystone.open(new Blob([copy.map((e) => JSON.stringify(e)).join("\n")]));
+					drystone.tab = ["numbers", "state", "faults"][i % 3];
+					drystone.picked.node = copy[path[0]].node;
+					drystone.tick(performance.now());
+				} catch (error) {
+					drystone.told = String(error);
+				}
+				if (!/^$|^Skipped 1 line /.test(drystone.told))
+					problems.push([kindOf(events[path[0]]), path, JSON.stringify(bad), drystone.told].join(" "));
+			}
+		}
+		return problems;
+	})()`)
+	for _, problem := range problems {
+		t.Error(problem)
+	}
+}

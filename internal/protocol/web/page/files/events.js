@@ -1,5 +1,6 @@
 // What nodes tell, as internal/node/events/doc.go has it: one JSON object a line. A live cluster, a recording
 // and the model give the same events, so that everything behind this file is the same for all.
+import { isEvent } from "./eventshape.js";
 
 /**
  * @typedef {Object} Entry
@@ -90,9 +91,9 @@ export function parse(text) {
   for (const line of text.split("\n")) {
     if (line.trim() === "") continue;
     try {
-      const value = JSON.parse(line);
+      const value = JSON.parse(line, (_, field) => field ?? undefined); // null means absent
       if (value && value.format === format && !header) header = value;
-      else if (value && typeof value.at === "number" && value.kind) events.push(value);
+      else if (isEvent(value)) events.push(value);
       else bad++;
     } catch {
       bad++;
