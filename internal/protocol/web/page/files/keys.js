@@ -127,7 +127,9 @@ export const keys = [
 /** @type {(app:App, way:number)=>void} */
 function step(app, way) {
   app.player.paused = true;
-  app.seek(app.player.at + way * Math.max(0.2, 100 * app.player.speed));
+  const to = app.player.at + way * Math.max(0.2, 100 * app.player.speed);
+  const edge = app.source.edge(Math.max(0, to - app.edge)); // a model runs on, and a recording ends
+  app.seek(Math.max(app.recording.first, Math.min(to, edge)));
 }
 
 /** @param {App} app */
@@ -174,13 +176,18 @@ function stepLesson(app, e) {
   return true;
 }
 
+/** Reports whether the focused control has a use for a key. @type {(target:HTMLElement, key:string)=>boolean} */
+function usesKey(target, key) {
+  if (target.matches?.("input[type=range]")) return /^(Arrow|Page|Home|End)/.test(key);
+  if (target.matches?.("input:not([type=checkbox]), select, textarea")) return key !== "Escape";
+  return key === " " && Boolean(target.closest?.("button, a, input"));
+}
+
 /** @type {(app:App, e:KeyboardEvent)=>void} */
 export function onKey(app, e) {
   if (e.ctrlKey || e.metaKey || e.altKey || app.help || app.question || app.view !== "raft") return;
   const target = /** @type {HTMLElement} */ (e.target);
-  if (target.matches?.("input:not([type=checkbox]), select, textarea") && e.key !== "Escape")
-    return;
-  if (e.key === " " && target.closest("button, a, input")) return; // the button is meant
+  if (usesKey(target, e.key)) return;
   if (stepLesson(app, e)) return;
   const key = keys.find((k) => k.keys.includes(e.key.length === 1 ? e.key.toLowerCase() : e.key));
   if (!key) return;
