@@ -1,16 +1,19 @@
 // The client's corner: send a request, send it twice, and see what became of both.
 import { curl, Line } from "./act.js";
 import { newKey } from "./api.js";
+import { confirmCurrent, conflict } from "./confirm.js";
 import { html } from "./html.js";
 import { Live } from "./live.js";
 import { pathOf } from "./names.js";
 import { Operations } from "./operations.js";
+import { isRefused, realPop, realPush, realPut } from "./realdata.js";
 import { Target } from "./target.js";
 import { decoded, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./act.js").Call} Call */
-/** @typedef {{call:Call, says:string, reply:import("./api.js").Reply|null, number:number}} Sent */
+/** @typedef {import("./api.js").Reply} Reply */
+/** @typedef {{call:Call, says:string, reply:Reply|null, number:number, mayRetry:boolean}} Sent */
 
 /** @param {App} app @returns {{keyed:boolean, sent:Sent[], number:number, last:Call|null}} */
 const memory = (app) => (app.memory.corner ||= { keyed: true, sent: [], number: 0, last: null });
@@ -18,10 +21,10 @@ const memory = (app) => (app.memory.corner ||= { keyed: true, sent: [], number: 
 /** The prefix of the names that the token may use. @param {App} app */
 const prefixOf = (app) => (app.source instanceof Live ? app.source.prefix : "");
 
-/** @type {(app:App, call:Call, says:string)=>Promise<void>} */
-async function send(app, call, says) {
+/** @type {(app:App, call:Call, says:string, mayRetry?:boolean)=>Promise<Reply>} */
+async function send(app, call, says, mayRetry = true) {
   const m = memory(app);
-  const sent = { call, says, reply: /** @type {any} */ (null), number: ++m.number };
+  const sent = { call, says, reply: /** @type {any} */ (null), number: ++m.number, mayRetry };
   m.sent = [sent, ...m.sent].slice(0, 8);
   app.line = curl(call);
   app.draw();
@@ -29,29 +32,46 @@ async function send(app, call, says) {
   sent.reply = await app.source.call(call.method, call.path, call.body, call.headers);
   target.index = Number(sent.reply?.headers?.get("Drystone-Index"));
   app.draw();
+  return sent.reply;
 }
 
-/** The paths outside the demo's names that the user has agreed to write to. @type {Set<string>} */
-const confirmedPaths = new Set();
-
 /**
- * The second click of a double click repeats the request of the first, with the same key.
- * A name that an application may be using needs a confirmation first.
- * @type {(app:App, e:any, name:string, call:Call, says:string)=>Promise<void>}
+ * Sends the request of a button. The second click of a double click repeats the request of the
+ * first, with the same key.
+ * @type {(app:App, e:any, call:Call, says:string)=>void}
  */
-async function clicked(app, e, name, call, says) {
-  const isDemo = !(app.source instanceof Live) || name.startsWith(`${prefixOf(app)}drystone-demo`);
-  if (!isDemo && !confirmedPaths.has(call.path)) {
-    const text = html`This will ${shown(says)} in the real cluster, and cannot be undone.`;
-    if (!(await app.confirm("Change real data", text))) return;
-    confirmedPaths.add(call.path);
-  }
+function clicked(app, e, call, says) {
   const m = memory(app);
   app.present();
   if (e.detail === 2 && m.last?.path === call.path) call = m.last;
   else if (m.keyed) call.headers = { "Idempotency-Key": newKey() };
   m.last = call;
   send(app, call, says);
+}
+
+/** Reports whether an application may be using a name. @type {(app:App, name:string)=>boolean} */
+const isRealData = (app, name) =>
+  app.source instanceof Live && !name.startsWith(`${prefixOf(app)}drystone-demo`);
+
+/**
+ * Sends a request for a name that an application may be using, once the user has seen what it does.
+ * The request cannot be sent again from the list, because the consent was for one state.
+ * @type {(app:App, write:import("./realdata.js").Write, says:string)=>Promise<void>}
+ */
+async function changeRealData(app, write, says) {
+  await confirmCurrent(app, {
+    ...write,
+    title: "Change real data",
+    describe: (state) =>
+      html`This will ${shown(says)} in the real cluster, and cannot be undone. ${write.describe(state)}`,
+    send: async (_, current) => {
+      const call = write.request(current);
+      call.headers = { ...call.headers, "Idempotency-Key": newKey() };
+      app.present();
+      const reply = await send(app, call, says, false);
+      return isRefused(reply) ? conflict : reply;
+    },
+  });
 }
 
 /** What RaftScope's C does: one request, whatever it is. @param {App} app */
@@ -87,21 +107,21 @@ export function Corner({ app }) {
     if (!name) return fail();
     const path = pathOf("stacks", name, `/${verb}`);
     const value = field("value");
-    if (verb === "push")
-      clicked(app, e, name, { method: "POST", path, body: value }, `push ${value} onto ${name}`);
-    else clicked(app, e, name, { method: "POST", path }, `pop from ${name}`);
+    const isPush = verb === "push";
+    const says = isPush ? `push ${value} onto ${name}` : `pop from ${name}`;
+    const call = { method: "POST", path, body: isPush ? value : undefined };
+    if (isRealData(app, name))
+      changeRealData(app, isPush ? realPush(call) : realPop(app, name), says);
+    else clicked(app, e, call, says);
   };
   const put = (/** @type {any} */ e) => {
     const name = field("key");
     if (!name) return fail();
     const value = field("content");
-    clicked(
-      app,
-      e,
-      name,
-      { method: "PUT", path: pathOf("kv", name), body: value },
-      `put ${value} at ${name}`,
-    );
+    const says = `put ${value} at ${name}`;
+    const call = { method: "PUT", path: pathOf("kv", name), body: value };
+    if (isRealData(app, name)) changeRealData(app, realPut(app, call), says);
+    else clicked(app, e, call, says);
   };
   const keyed = html`<label class="check"><input type="checkbox" checked=${m.keyed}
     onChange=${(/** @type {any} */ e) => {
@@ -131,23 +151,25 @@ export function Corner({ app }) {
 function Answer({ app, s }) {
   const r = s.reply;
   const replayed = r?.headers?.get("Idempotency-Replayed") === "true";
-  const ok = r && r.status >= 200 && r.status < 300;
+  const ok = r && r.status >= 200 && r.status < 300 && !isRefused(r);
+  const time = ok && r.ms ? ` · ${r.ms.toFixed(1)}\u00a0ms` : "";
   const tone = !r ? "wait" : replayed ? "same" : ok ? "good" : "bad";
   return html`<li class=${tone}>
     <b>${!r ? "…" : replayed ? "=" : ok ? "✓" : "✕"}</b>
-    <span>${shown(s.says)}<small>${!r ? "waiting for a majority" : replayed ? "Duplicate, with the stored reply: " : ""}${r && shown(says(r))}</small></span>
-    <button type="button" class="plain" title="Send the same request again" onClick=${() => send(app, s.call, s.says)}>Retry</button>
+    <span>${shown(s.says)}<small>${!r ? "waiting for a majority" : replayed ? "Duplicate, with the stored reply: " : ""}${r && shown(says(r))}${time}</small></span>
+    ${s.mayRetry && html`<button type="button" class="plain" title="Send the same request again" onClick=${() => send(app, s.call, s.says)}>Retry</button>`}
   </li>`;
 }
 
-/** A reply in words. @param {import("./api.js").Reply} r */
-function says({ status, body, ms }) {
-  const time = ms ? ` · ${ms.toFixed(1)}\u00a0ms` : "";
-  if (status === 0 || status >= 400) return body?.detail || `status ${status}`;
-  if (body?.empty) return `the stack is empty${time}`;
+/** A reply in words. @param {Reply} r */
+function says(r) {
+  if (isRefused(r)) return "not applied, because another client has changed the data";
+  if (r.status === 0 || r.status >= 400) return r.body?.detail || `status ${r.status}`;
+  const body = r.body?.results?.[0] ?? r.body;
+  if (body?.empty) return "the stack is empty";
   if (body?.values)
-    return `got ${body.values.map((/** @type {string} */ v) => decoded(v, body.encoding)).join(", ")}; ${body.size} left${time}`;
-  if (body?.size !== undefined) return `stack size ${body.size}${time}`;
-  if (body?.revision) return `revision ${body.revision}${time}`;
-  return `${typeof body === "string" ? body : JSON.stringify(body)}${time}`;
+    return `got ${body.values.map((/** @type {string} */ v) => decoded(v, body.encoding ?? r.body.encoding)).join(", ")}; ${body.size} left`;
+  if (body?.size !== undefined) return `stack size ${body.size}`;
+  if (body?.revision) return `revision ${body.revision}`;
+  return typeof body === "string" ? body : JSON.stringify(body);
 }

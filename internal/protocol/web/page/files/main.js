@@ -5,6 +5,7 @@ import { Details } from "./details.js";
 import { open, save } from "./events.js";
 import { download } from "./export.js";
 import { draw, repaint, spots } from "./flights.js";
+import { forkOf } from "./fork.js";
 import { Help } from "./help.js";
 import { html } from "./html.js";
 import { onKey } from "./keys.js";
@@ -15,7 +16,7 @@ import { followLink } from "./links.js";
 import { File, Live } from "./live.js";
 import { Login } from "./login.js";
 import { Logs } from "./logs.js";
-import { modelOf, Modelled } from "./modelcalls.js";
+import { Modelled } from "./modelcalls.js";
 import { Player } from "./player.js";
 import { sampleQueues } from "./queuerows.js";
 import { layout, Ring } from "./ring.js";
@@ -24,6 +25,7 @@ import { advance, fade, ratesAt, sceneAt } from "./scene.js";
 import { Side } from "./side.js";
 import { isSite } from "./site.js";
 import { Members } from "./status.js";
+import { plural } from "./text.js";
 import { Time } from "./time.js";
 import { Top } from "./top.js";
 import { render } from "./vendor/preact.js";
@@ -75,17 +77,19 @@ export class App {
 
   /** @param {Source} source */
   play(source) {
-    if (
+    const leavesRule =
       location.hash.startsWith("#rule=") &&
       this.source instanceof RuleRecording &&
-      !(source instanceof RuleRecording)
-    )
-      history.pushState(null, "", "#raft");
+      !(source instanceof RuleRecording);
+    const leavesModel = location.hash.startsWith("#model") && source.kind !== "model";
+    if (leavesRule || leavesModel) history.pushState(null, "", "#raft");
     this.dismissQuestion();
     this.source.close();
     this.source = source;
     this.memory.lesson?.close();
-    Object.assign(this.memory, { loaded: {}, lesson: null });
+    // The requests of one source must never be sent to another.
+    Object.assign(this.memory, { loaded: {}, lesson: null, corner: null, link: null });
+    this.line = "";
     this.picked = { node: 0, message: null };
     this.player = new Player();
     if (source.kind === "file") this.player.seek(source.recording.first);
@@ -103,11 +107,21 @@ export class App {
   }
 
   /** Opens a model: a copy of what is shown, or new. @param {number} [nodes] */
-  model(nodes) {
-    const ids = Array.from({ length: nodes || 5 }, (_, i) => i + 1);
+  async model(nodes) {
+    const { source, scene } = this;
     const seed = Date.now() | 0;
-    this.play(
-      nodes || !this.scene.nodes.length ? new Modelled(ids, seed) : modelOf(this.scene, seed),
+    if (nodes || scene.nodes.length === 0) {
+      const ids = Array.from({ length: nodes || 5 }, (_, i) => i + 1);
+      this.play(new Modelled(ids, seed));
+      return;
+    }
+    this.say("Copying the cluster's state…");
+    const { fork, isWhole } = await forkOf(source, scene, seed);
+    if (this.source !== source) return;
+    this.play(fork);
+    const part = isWhole ? "" : " It has only a part of the data, so some values are missing.";
+    this.say(
+      `This is a model, copied from the cluster's state. It does not affect the cluster.${part}`,
     );
   }
 
@@ -121,7 +135,6 @@ export class App {
       return;
     }
     this.model();
-    this.say("This is a model, copied from the cluster's state. It does not affect the cluster.");
   }
 
   /** @param {number} at */
@@ -219,7 +232,7 @@ export class App {
         this.say(
           `This recording is unfinished or damaged. It plays as far as it is complete: ${read.events.length.toLocaleString("en")} events.`,
         );
-      else if (read.bad) this.say(`Skipped ${read.bad} lines of this file that are not events.`);
+      else if (read.bad) this.say(`Skipped ${plural(read.bad, "line")} without a valid event.`);
     } catch (err) {
       this.say(err instanceof Error ? err.message : String(err));
     }

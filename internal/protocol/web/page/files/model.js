@@ -15,12 +15,13 @@ import {
 } from "./modelmembers.js";
 import { handlers, last, position } from "./modelmessages.js";
 import { newServer, runs } from "./modelserver.js";
-import { stackOf } from "./modelstore.js";
+import { emptyData, stackOf } from "./modelstore.js";
 
 /** @typedef {import("./events.js").Event} Event */
 /** @typedef {import("./modelmembers.js").Members} Members */
 /** @typedef {import("./modelserver.js").Server} Server */
-/** @typedef {import("./events.js").Entry & {command?:any, members?:Members}} Entry */
+/** @typedef {import("./modelstore.js").Command} Command */
+/** @typedef {import("./events.js").Entry & {command?:Command, copied?:Command[], members?:Members}} Entry */
 
 /**
  * @typedef {Object} Wire a message on its way
@@ -48,6 +49,7 @@ export class Model {
    */
   constructor(tell, ids, seed) {
     this.tell = tell;
+    this.origin = emptyData(); // what a fork has copied; the log's commands apply on top of it
     this.state = {
       now: 0,
       seed,
@@ -452,7 +454,7 @@ export class Model {
       snapshot: 0,
       members,
       log: s.log.slice(-24),
-      stack: stackOf(s),
+      stack: stackOf(this.origin, s),
       peers:
         s.role === "leader"
           ? Object.entries(s.peers).map(([id, p]) => ({

@@ -3,12 +3,11 @@
 import { Model } from "./model.js";
 import { submit } from "./modelclients.js";
 import { reconfigure } from "./modelmembers.js";
-import { execute } from "./modelstore.js";
+import { execute, sizeOf, topOf } from "./modelstore.js";
 import { decodeName } from "./names.js";
 import { Recording } from "./recording.js";
 
 /** @typedef {import("./api.js").Reply} Reply */
-/** @typedef {import("./scene.js").Scene} Scene */
 
 /** By error code. @type {Object<string, [number, string]>} */
 const failures = {
@@ -128,7 +127,10 @@ export class Modelled {
   data_() {
     const servers = this.model.state.servers;
     const newest = servers.reduce((a, b) => (b.commit > a.commit ? b : a));
-    return execute(newest.log.filter((e) => e.index <= newest.commit));
+    return execute(
+      this.model.origin,
+      newest.log.filter((e) => e.index <= newest.commit),
+    );
   }
 
   /**
@@ -182,7 +184,7 @@ export class Modelled {
     if (!leader) return problem(...failures.no_leader);
     const value = typeof body === "string" ? body : (body?.value ?? "");
     const shown =
-      value.length > 40 ? `${value.length.toLocaleString("en")}\u00a0bytes` : JSON.stringify(value);
+      value.length > 40 ? `${value.length.toLocaleString("en")} bytes` : JSON.stringify(value);
     const text = `${does} ${name}${value && ` ${shown}`}`;
     const command = { does, name, value, key: headers["Idempotency-Key"] || "" };
     const id = submit(
@@ -245,38 +247,6 @@ export class Modelled {
   close() {}
 }
 
-/** A model of what a scene shows. @type {(scene:Scene, seed:number)=>Modelled} */
-export function modelOf(scene, seed) {
-  const source = new Modelled(scene.voters.length ? scene.voters : [1, 2, 3], seed);
-  for (const n of scene.nodes) {
-    const s = source.model.state.servers.find((x) => x.id === n.id);
-    if (!s) continue;
-    const log = (n.state.log || []).map((e) => ({ ...e, members: undefined })); // the copy has only the voters
-    const before = (log[0]?.index || (n.state.last || 0) + 1) - 1;
-    Object.assign(s, {
-      log,
-      base: { index: before, term: before && log[0] ? log[0].term : 0 },
-      up: n.life !== "down" && n.life !== "silent",
-      paused: n.life === "paused",
-      role: /candidate|learner/.test(n.state.role || "") ? "follower" : n.state.role,
-      term: n.state.term,
-      vote: n.state.vote || 0,
-      leader: n.state.leader || 0,
-      commit: Math.min(n.state.commit || 0, n.state.last || 0),
-    });
-    s.heard = -n.timer * s.timeout;
-    if (s.role !== "leader") continue;
-    for (const id of source.model.others(s)) {
-      const p = (n.state.peers || []).find((x) => x.id === id);
-      const next = p?.next || (n.state.last || 0) + 1;
-      s.peers[id] = { match: p?.match || 0, next, tried: next, heard: 0 };
-    }
-  }
-  source.saved = [source.model.save()];
-  for (const s of source.model.state.servers) source.model.show(s);
-  return source;
-}
-
 /** @type {(status:number, body:any)=>Reply} */
 function reply(status, body) {
   const headers = new Headers(body?.replayed ? { "Idempotency-Replayed": "true" } : {});
@@ -290,10 +260,10 @@ const problem = (status, detail) => reply(status, { detail });
 function browse({ stacks, keys, decisions }, query) {
   const rows =
     {
-      stack: [...stacks].map(([name, items]) => ({
+      stack: [...stacks].map(([name, stack]) => ({
         name,
-        value: items.at(-1) || "",
-        size: items.length,
+        value: topOf(stack, 1)[0] ?? "",
+        size: sizeOf(stack),
       })),
       key: [...keys].map(([name, { value }]) => ({ name, value })),
       decision: [...decisions].map(([name, value]) => ({ name, value })),

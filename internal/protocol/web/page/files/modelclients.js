@@ -57,5 +57,6 @@ function resultOf(m, q) {
     return s.up && m.now < q.due ? null : { outcome: "unknown", code: "outcome_unknown" };
   if (s.log[index - s.base.index - 1].term !== term)
     return { outcome: "not_applied", code: "overwritten" };
-  return { outcome: "applied", index, replayed: !!execute(s.log).replies.get(index).replayed };
+  const { replies } = execute(m.origin, s.log);
+  return { outcome: "applied", index, replayed: !!replies.get(index).replayed };
 }

@@ -21,6 +21,7 @@
  * @property {Object<string, {match:number, next:number, tried:number, heard:number}>} peers
  * @property {number} told when it last told its state
  * @property {number} stalled until when its disk hangs
+ * @property {import("./events.js").Event["stack"]} [copiedStack] the last report of the node that it copies
  */
 
 /** @param {Server} s */
