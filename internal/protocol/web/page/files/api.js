@@ -87,7 +87,11 @@ export async function call(method, path, body, headers = {}) {
   const from = endpoints.current;
   const reply = await send(method, path, body, headers);
   if (reply.status !== 0 || !(await findNode()) || endpoints.current === from) return reply;
-  return method === "GET" || headers["Idempotency-Key"] ? send(method, path, body, headers) : reply;
+  if (method !== "GET" && !headers["Idempotency-Key"]) return reply;
+  const retry = await send(method, path, body, headers);
+  if (method === "GET" || retry.body?.outcome !== "not_applied") return retry;
+  const detail = `${retry.body.detail} An earlier attempt at another node may have taken effect.`;
+  return { ...retry, body: { ...retry.body, outcome: "unknown", detail } };
 }
 
 /** Whether the last request for the status has lost even its Content-Type on the way. */
@@ -171,6 +175,10 @@ function parsed(bytes, type) {
     return text;
   }
 }
+
+/** Reports whether a write may or may not have taken effect. @param {Reply} r */
+export const hasUnknownOutcome = (r) =>
+  r.body?.outcome ? r.body.outcome === "unknown" : r.status === 0 || r.status >= 500;
 
 /** The reason why a call has failed, or "" if it has not. @param {Reply} r */
 export const failure = (r) =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 
 globalThis.document = { baseURI: "http://node.test/base/" };
-const { call } = await import("./api.js");
+const { call, endpoints, hasUnknownOutcome } = await import("./api.js");
 const { setToken } = await import("./token.js");
 
 let now = 1e12;
@@ -10,7 +10,7 @@ let respond = () => new Response("{}");
 let sent = [];
 globalThis.fetch = async (url, { headers = {} }) => {
   sent.push({ path: new URL(url).pathname, headers });
-  return respond();
+  return respond(String(url));
 };
 
 /** Makes a call, and returns the paths that it has requested. A + marks the token. */
@@ -41,6 +41,19 @@ await trace("POST", "http://other.test/v1/stacks/s/push", "a", { "Idempotency-Ke
 assert.equal(sent[0].headers["Drystone-Requires"], undefined);
 await trace("GET", "v1/status");
 assert.equal(sent[0].headers["Drystone-Requires"], "Content-Type");
+
+// A retry that another node refuses leaves the outcome of the first attempt unknown.
+const home = endpoints.current;
+endpoints.members.set(2, "http://other.test/");
+respond = (url) => {
+  if (url.startsWith(home)) throw new TypeError("the node is down");
+  if (url.endsWith("/livez")) return new Response("ok");
+  return Response.json({ detail: "No leader.", outcome: "not_applied" }, { status: 503 });
+};
+const refused = await call("PUT", "v1/kv/k", "value", { "Idempotency-Key": "k" });
+assert.equal(refused.status, 503);
+assert.ok(hasUnknownOutcome(refused));
+endpoints.current = home;
 
 respond = () => new Response("{}", { headers: { "Drystone-Bare-Request": "true" } });
 await trace("GET", "v1/status");
