@@ -34,15 +34,22 @@ const spelling = [
 ];
 const invisible = new RegExp(`(${spelling.join("|")})|${blank}`, "gu");
 
-/**
- * Escapes control characters, and also invisible ones, which would let two names look the same.
- * @param {string} text
- */
-export const printable = (text) =>
+/** Escapes control characters, and also invisible ones other than the space. @param {string} text */
+const withoutInvisibles = (text) =>
   withoutControls(text).replace(invisible, (c, ordinary) => {
     const hex = (c.codePointAt(0) || 0).toString(16);
     return ordinary || (c.length > 1 ? `\\U${hex.padStart(8, "0")}` : `\\u${hex.padStart(4, "0")}`);
   });
+
+/**
+ * Escapes the characters that would let two names look the same: control characters, invisible ones,
+ * and a space at either end.
+ * @param {string} text
+ */
+export const printable = (text) => withoutInvisibles(text).replace(/^ | $/g, "\\u0020");
+
+/** A line of a longer text, such as a stack trace, with its indentation. @param {string} text */
+export const shownLine = (text) => html`<bdi class="text">${withoutInvisibles(text)}</bdi>`;
 
 /** A value, which may be prose with no-break spaces or soft hyphens. @param {string} text */
 const prose = (text) => html`<bdi class="text">${withoutControls(text)}</bdi>`;
