@@ -52,9 +52,9 @@ func TestEditKeepsBytes(t *testing.T) {
 			p.says("Saving keeps its line endings (CR or CRLF) and its byte-order mark.")
 			p.picture("line-endings.png", "")
 		}
-		p.run("memory = drystone.memory.browser.editor.base.etag")
+		p.run("memory = drystone.memory.browser.editor.base.revision")
 		p.press(".editor", "Save")
-		p.wait("new revision", "drystone.memory.browser.editor.base.etag !== memory")
+		p.wait("new revision", "drystone.memory.browser.editor.base.revision !== memory")
 		if got := must(store.Get(ctx, key, client.ReadOptions{}))(t); string(got.Value) != c.want {
 			t.Errorf("%q has become %q, want %q", c.value, got.Value, c.want)
 		}

@@ -1,29 +1,37 @@
-// Viewing, editing and deleting one key. Every write names the revision that the user has seen.
-import { failure } from "./api.js";
+// Viewing, editing and deleting one key. Every write names the revision that the user has seen, and
+// a save sends the TTL that the form shows.
+import { failure, hasUnknownOutcome, newKey } from "./api.js";
+import { confirmCurrent, conflict, Refusal } from "./confirm.js";
 import { Draft } from "./draft.js";
 import { html } from "./html.js";
+import {
+  absent,
+  compareVersions,
+  conditionOn,
+  deleteKey,
+  describeVersion,
+  isConflict,
+  readKey,
+  versionOf,
+} from "./keyversion.js";
 import { Detail, may, write } from "./listing.js";
-import { encodeName, pathOf } from "./names.js";
-import { escaped, shown, size, utf8 } from "./text.js";
+import { pathOf } from "./names.js";
+import { shown, size } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
+/** @typedef {import("./keyversion.js").Version} Version */
 
 /**
- * A key as it was read.
- * @typedef {Object} Version
- * @property {string} etag "" if the key does not exist
+ * A save that was sent.
+ * @typedef {Object} Save
+ * @property {string} id its idempotency key
+ * @property {string} name
  * @property {Uint8Array} bytes
- * @property {string} text with escapes if it is binary
- * @property {boolean} binary
- * @property {number} expires by performance.now; 0: never
+ * @property {string} ttl
+ * @property {number} sentAt in Unix milliseconds
  */
 
-/** @type {Version} */
-const absent = { etag: "", bytes: new Uint8Array(), text: "", binary: false, expires: 0 };
-
-/** The TTL that is left, as a user would type it. @param {Version} v */
-const ttlOf = (v) =>
-  v.expires ? `${Math.max(1, Math.round((v.expires - performance.now()) / 1000))}s` : "";
+const deduplicationMs = 600_000; // for which the cluster stores the outcome of a write
 
 export class Editor {
   /** @param {App} app @param {string} name "" for a new key */
@@ -35,12 +43,21 @@ export class Editor {
     this.base = this.creates ? absent : null;
     /** What another client has written meanwhile. @type {Version|null} */
     this.theirs = null;
+    /** The last save, while its outcome is unknown. @type {Save|null} */
+    this.unresolved = null;
     this.draft = new Draft("");
     this.ttl = "";
     this.ttlEdited = false;
     this.busy = false;
     this.problem = "";
-    if (!this.creates) this.run(async () => this.adopt(await this.read()));
+    if (!this.creates) this.run(async () => this.adopt(await readKey(app, name)));
+  }
+
+  /** Whether the form has input that is not saved. */
+  get hasChanges() {
+    if (!this.base) return false;
+    const isValueEdited = this.draft.text !== new Draft(this.base.text).text;
+    return isValueEdited || this.ttlEdited || (this.creates && this.name !== "");
   }
 
   /** Runs one action at a time, and shows its error. @param {()=>Promise<any>} action */
@@ -53,65 +70,126 @@ export class Editor {
     this.app.draw();
   }
 
-  /** Reads the value and the TTL of one revision. @returns {Promise<Version>} */
-  async read() {
-    const { source } = this.app;
-    for (let attempt = 0; attempt < 5; attempt++) {
-      const [value, listed] = await Promise.all([
-        source.call("GET", pathOf("kv", this.name)),
-        source.call("GET", `v1/browse?type=key&limit=1&prefix=${encodeName(this.name)}`),
-      ]);
-      if (value.body?.code === "no_such_key") return absent;
-      if (failure(value) || failure(listed)) throw new Error(failure(value) || failure(listed));
-      const [row, etag, bytes] = [
-        listed.body.rows[0],
-        value.headers?.get("ETag") || "",
-        value.bytes || absent.bytes,
-      ];
-      if (!etag.endsWith(`"${row?.revision}"`)) continue;
-      const text = utf8(bytes);
-      const expires = row.expires_in_ms === undefined ? 0 : performance.now() + row.expires_in_ms;
-      return { etag, bytes, expires, binary: text === null, text: text ?? escaped(bytes) };
-    }
-    throw new Error("This key changes too often to be edited here.");
-  }
-
   /** Discards the draft. @param {Version} base */
   adopt(base) {
     Object.assign(this, {
       base,
       theirs: null,
+      unresolved: null,
       draft: new Draft(base.text),
-      ttl: ttlOf(base),
+      ttl: base.ttl,
       ttlEdited: false,
     });
   }
 
   /**
-   * Sends a write that expects a version, and reports whether it was applied.
-   * @type {(method:string, query:string, body:any, expected:Version)=>Promise<boolean>}
+   * Reads the version with which the draft conflicts, and returns it. The form takes its TTL, unless
+   * the user has typed one.
    */
-  send = async (method, query, body, expected) => {
-    const condition = expected.etag ? { "If-Match": expected.etag } : { "If-None-Match": "*" };
-    const type = body && { "Content-Type": "application/octet-stream" }; // without it, an empty value is refused
-    const reply = await write(this.app, method, pathOf("kv", this.name, query), body, {
-      ...condition,
-      ...type,
-    });
-    if (reply.status === 412 || reply.body?.code === "no_such_key") this.theirs = await this.read();
-    else if (failure(reply)) throw new Error(failure(reply));
-    return !failure(reply);
-  };
+  async readTheirs() {
+    const current = await readKey(this.app, this.name);
+    if (current.revision === this.theirs?.revision) return this.theirs;
+    this.theirs = current;
+    if (current.revision && !this.creates && !this.ttlEdited) this.ttl = current.ttl;
+    return current;
+  }
 
-  /** @param {Version} expected */
-  async save(expected) {
-    const base = this.base || absent;
-    const ttl = this.ttlEdited ? this.ttl.trim() : ttlOf(base);
-    const body = base.binary ? base.bytes : this.draft.bytes;
-    if (!(await this.send("PUT", ttl && `?ttl=${encodeURIComponent(ttl)}`, body, expected))) return;
+  /** Makes an applied save the base of the draft. @type {(save:Save, revision:string)=>void} */
+  rebase({ bytes, ttl }, revision) {
+    this.base = versionOf(revision, bytes, ttl);
     this.creates = false;
-    this.app.say("The key is saved.");
-    this.adopt(await this.read());
+    this.theirs = null;
+    this.unresolved = null;
+    this.ttlEdited = this.ttl.trim() !== ttl;
+  }
+
+  /** Finds out whether a save without a reply was applied, lest it count as another client's. */
+  async resolve() {
+    const save = this.unresolved;
+    if (!save) return;
+    const reply = await this.app.source.call("POST", `v1/requests/${save.id}/fence`);
+    if (failure(reply)) {
+      throw new Error(`The outcome of your last save is still unknown. ${failure(reply)}`);
+    }
+    const revision = reply.body.result?.revision;
+    if (revision && save.name === this.name) this.rebase(save, revision);
+    else if (Date.now() - save.sentAt < deduplicationMs) this.unresolved = null;
+  }
+
+  /** Writes the form in place of a version, and reports whether that was current. @param {Version} expected */
+  async put(expected) {
+    /** @type {Save} */
+    const save = {
+      id: newKey(),
+      name: this.name,
+      bytes: this.base?.binary ? this.base.bytes : this.draft.bytes,
+      ttl: this.ttl.trim(),
+      sentAt: Date.now(),
+    };
+    const path = pathOf("kv", save.name, save.ttl && `?ttl=${encodeURIComponent(save.ttl)}`);
+    const reply = await write(this.app, "PUT", path, save.bytes, {
+      ...conditionOn(expected),
+      "Idempotency-Key": save.id,
+      "Content-Type": "application/octet-stream", // without it, an empty value is refused
+    });
+    if (isConflict(reply)) return false;
+    if (hasUnknownOutcome(reply)) this.unresolved = save;
+    if (failure(reply)) throw new Error(failure(reply));
+    this.rebase(save, reply.body.revision);
+    this.app.say(`The key is saved${save.ttl && `, with a TTL of ${save.ttl}`}.`);
+    return true;
+  }
+
+  async save() {
+    await this.resolve();
+    if (!(await this.put(this.base || absent))) await this.readTheirs();
+  }
+
+  /** Saves the form in place of the version with which it conflicts, after a question. */
+  async overwrite() {
+    await this.resolve();
+    if (!this.theirs) return this.save(); // the last attempt was applied
+    const describe = (/** @type {Version} */ theirs) => {
+      const ttl = this.ttl.trim();
+      const result = html`<b>Yours will be saved ${ttl ? `with a TTL of ${ttl}` : "without a TTL"}.</b>`;
+      return theirs.revision
+        ? html`The current version of ${shown(this.name)} will be lost. ${describeVersion(theirs)} ${result}`
+        : html`${shown(this.name)} does not exist, and will be created. ${result}`;
+    };
+    await confirmCurrent(this.app, {
+      title: "Overwrite",
+      state: this.theirs,
+      read: () => this.readTheirs(),
+      describe,
+      compare: compareVersions,
+      send: async (theirs) => (await this.put(theirs)) || conflict,
+    });
+  }
+
+  /** Deletes the key after a question, and reports whether it has. */
+  async remove() {
+    await this.resolve();
+    const isDeleted = await confirmCurrent(this.app, {
+      title: "Delete the key",
+      state: this.base || absent,
+      read: async () => {
+        const current = await readKey(this.app, this.name);
+        if (!this.hasChanges) this.adopt(current);
+        if (!current.revision) throw new Refusal("The key does not exist any more.");
+        return current;
+      },
+      describe: (version) =>
+        html`${shown(this.name)} and its value will be gone for good. ${describeVersion(version)}`,
+      compare: compareVersions,
+      send: async (version) => {
+        const reply = await deleteKey(this.app, this.name, version);
+        if (isConflict(reply)) return conflict;
+        if (failure(reply)) throw new Error(failure(reply));
+        return true;
+      },
+    });
+    if (isDeleted) this.adopt(absent);
+    return Boolean(isDeleted);
   }
 }
 
@@ -126,57 +204,60 @@ export function KeyCard({ app, editor: e, close }) {
   };
   const submit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (base && writes) e.run(() => e.save(base));
+    if (base && writes) e.run(() => e.save());
   };
   const remove = () =>
     e.run(async () => {
-      if (
-        !base ||
-        !(await app.confirm(
-          "Delete the key",
-          html`${shown(e.name)} and its value will be gone for good.`,
-        ))
-      )
-        return;
-      if (await e.send("DELETE", "", undefined, base)) close();
-    });
-  const overwrite = () =>
-    e.run(async () => {
-      if (theirs && (await app.confirm("Overwrite", "The other client's change will be lost.")))
-        await e.save(theirs);
+      if (await e.remove()) close();
     });
   return html`<${Detail} app=${app} title=${e.creates ? "New key" : shown(e.name)} close=${close}>
     ${
       base &&
       html`<form class="editor" onSubmit=${submit}>
-      ${e.creates && html`<label>Name<input name="name" dir="auto" required value=${e.name} onInput=${bind("name")} /></label>`}
+      ${e.creates && html`<label>Name<input name="name" dir="auto" required readonly=${e.busy} value=${e.name} onInput=${bind("name")} /></label>`}
       <label>Value<textarea name="value" dir="auto" rows="8" spellcheck=${false} readonly=${!writes || base.binary} value=${e.draft.text}
         onInput=${(/** @type {any} */ { target }) => e.draft.edit(target.value, target.selectionEnd)}></textarea></label>
       ${
         !e.creates &&
-        html`<p class="none">${base.etag ? `Revision ${base.etag.replace(/^W\/|"/g, "")}, ${size(base.bytes.length)}.` : "This key does not exist any more."}
+        html`<p class="none">${base.revision ? `Revision ${base.revision}, ${size(base.bytes.length)}.` : "This key does not exist any more."}
         ${base.binary ? " The value is not text, so only its TTL can be changed here." : writes && ` ${e.draft.hidden}`}</p>`
       }
-      <label>TTL<input name="ttl" placeholder="none, or such as 30s or 2h" readonly=${!writes} value=${e.ttl} onInput=${bind("ttl")} /></label>
+      <label>TTL${writes && ", which starts again when you save"}
+        <input name="ttl" placeholder="none, or such as 30s or 2h" readonly=${!writes} value=${e.ttl} onInput=${bind("ttl")} /></label>
       ${
         writes &&
         !theirs &&
         html`<div class="buttons"><button class="strong" disabled=${e.busy}>Save</button>
-        ${base.etag && html`<button type="button" class="danger" disabled=${e.busy} onClick=${remove}>Delete</button>`}</div>`
+        ${base.revision && html`<button type="button" class="danger" disabled=${e.busy} onClick=${remove}>Delete</button>`}</div>`
       }
     </form>`
     }
-    ${
-      theirs &&
-      html`<div class="conflict">
-      <p class="why" role="alert">Nothing was changed: ${e.creates ? "a key with this name exists" : theirs.etag ? "another client has changed this key meanwhile" : "this key was deleted or has expired meanwhile"}.</p>
-      ${theirs.etag && html`<label>Its value now<textarea name="theirs" dir="auto" rows="4" readonly value=${theirs.text.replace(/\r\n?/g, "\n")}></textarea></label>`}
-      <div class="buttons"><button type="button" onClick=${() => {
-        e.creates = false;
-        e.adopt(theirs);
-        app.draw();
-      }}>Discard mine</button>
-        <button type="button" class="danger" disabled=${e.busy} onClick=${overwrite}>Save mine anyway</button></div></div>`
-    }
+    ${theirs && html`<${Conflict} app=${app} editor=${e} theirs=${theirs} />`}
     ${e.problem ? html`<p class="why" role="alert">${e.problem}</p>` : !base && html`<p class="none">Loading…</p>`}<//>`;
+}
+
+/** Returns the cause of a conflict. @type {(editor:Editor, theirs:Version)=>string} */
+function describeConflict({ creates, unresolved }, theirs) {
+  if (!theirs.revision) return "this key was deleted or has expired meanwhile";
+  if (creates) return "a key with this name exists";
+  if (unresolved) return "this key has changed meanwhile, perhaps by your save that got no reply";
+  return "another client has changed this key meanwhile";
+}
+
+/** The choice after a refused save. @param {{app:App, editor:Editor, theirs:Version}} p */
+function Conflict({ app, editor: e, theirs }) {
+  const discard = () => {
+    e.creates = false;
+    e.adopt(theirs);
+    app.draw();
+  };
+  return html`<div class="conflict">
+    <p class="why" role="alert">Nothing was changed: ${describeConflict(e, theirs)}.</p>
+    ${
+      theirs.revision &&
+      html`<label>Its value now, ${theirs.ttl ? `with a TTL of ${theirs.ttl}` : "without a TTL"}
+        <textarea name="theirs" dir="auto" rows="4" readonly value=${theirs.text.replace(/\r\n?/g, "\n")}></textarea></label>`
+    }
+    <div class="buttons"><button type="button" disabled=${e.busy} onClick=${discard}>Discard mine</button>
+      <button type="button" class="danger" disabled=${e.busy} onClick=${() => e.run(() => e.overwrite())}>Save mine anyway</button></div></div>`;
 }
