@@ -129,24 +129,16 @@ func TestDeletionWarnsOfLimit(t *testing.T) {
 	warns("delete-list", "Delete", "5 at once and 30 per minute")
 	openList("plain")
 	p.press(".detail", "Delete")
-	p.wait("reply about the list", `drystone.memory.loaded.limit.reply?.body.name === "plain"`)
 	isSilent("a list without a limit")
 	goBack()
 
+	// Without the stack's description, the page cannot say what the list has, and deletes nothing.
 	p.run(`{
 		const call = drystone.source.call.bind(drystone.source);
-		const replies = {
-			"v1/stacks/mail": new Promise(() => {}),
-			"v1/stacks/mail.dead": Promise.resolve({ status: 503, body: null }),
-		};
-		drystone.source.call = (method, path, ...rest) => replies[path] || call(method, path, ...rest);
+		drystone.source.call = async (method, path, ...rest) =>
+			path === "v1/stacks/mail" ? { status: 503, body: null } : call(method, path, ...rest);
 	}`)
-	for i, name := range []string{"mail", "mail.dead"} {
-		openList(name)
-		p.press(".detail", "Delete")
-		isSilent("no reply about " + name)
-		p.press("#question", "Delete the list")
-		p.wait("a shorter list",
-			fmt.Sprint(`document.querySelectorAll(".objects .open").length === `, 2-i))
-	}
+	openList("mail")
+	p.press(".detail", "Delete")
+	p.says("Nothing was changed. The request failed with status 503.")
 }

@@ -17,6 +17,10 @@ export const encodeName = (name) =>
       : encodeURIComponent(c.toWellFormed()),
   ).join("");
 
+/** Returns a name's bytes in base64, which is how JSON carries any name. @param {string} name */
+export const base64Name = (name) =>
+  btoa(encodeName(name).replace(/%(..)/g, (_, hex) => String.fromCharCode(parseInt(hex, 16))));
+
 /** Decodes a percent-encoded name. @param {string} text */
 export const decodeName = (text) =>
   fromBytes(

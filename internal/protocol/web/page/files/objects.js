@@ -1,10 +1,10 @@
 // The names of all types in one Redis database, for the view Data.
-import { failure } from "./api.js";
 import { html } from "./html.js";
-import { Detail, load, loaded, may, Open, Pager, rowsOf, write } from "./listing.js";
+import { Detail, load, loaded, may, Open, Pager, rowsOf } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
-import { LimitWarning, loadStack } from "./queuelimit.js";
-import { expandable, number, plural, shown, size, timeSpan } from "./text.js";
+import { deleteObject } from "./objectdelete.js";
+import { amount, types } from "./objecttypes.js";
+import { expandable, number, shown, size, timeSpan } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./listing.js").Pages} Pages */
@@ -12,30 +12,14 @@ import { expandable, number, plural, shown, size, timeSpan } from "./text.js";
 const databases = 16;
 const membersShown = 20; // at a time
 
-/** Each type's title, what it counts, and the heads of its columns. @type {Object<string, {title:string, units?:[string, string], name?:string, value?:string}>} */
-const types = {
-  string: { title: "string", value: "value" },
-  decision: { title: "decision", value: "value" },
-  list: { title: "list", units: ["item", "items"], name: "index", value: "value" },
-  hash: { title: "hash", units: ["field", "fields"], name: "field", value: "value" },
-  set: { title: "set", units: ["member", "members"], name: "member" },
-  zset: { title: "sorted set", units: ["member", "members"], name: "member", value: "score" },
-  stream: { title: "stream", units: ["entry", "entries"], name: "ID", value: "fields" },
-};
-
-/** @param {{type:string, size:number}} object */
-function amount(object, units = types[object.type].units) {
-  return units ? `${number(object.size)} ${units[Number(object.size !== 1)]}` : size(object.size);
-}
-
 /** The path of the current page of names. @type {(db:number, pages:Pages)=>string} */
 export const objectsPath = (db, pages) =>
   `v1/objects?db=${db}&prefix=${encodeName(pages.prefix)}&${pages.query}`;
 
 /** @param {{db:number, choose:(db:number)=>void}} p */
 export function DatabaseChoice({ db, choose }) {
-  return html`<select name="database" aria-label="Database" onChange=${(/** @type {any} */ e) => choose(Number(e.target.value))}>
-    ${Array.from({ length: databases }, (_, n) => html`<option key=${n} value=${n} selected=${n === db}>Database ${n}</option>`)}</select>`;
+  return html`<select name="database" aria-label="Database" value=${db} onChange=${(/** @type {any} */ e) => choose(Number(e.target.value))}>
+    ${Array.from({ length: databases }, (_, n) => html`<option key=${n} value=${n}>Database ${n}</option>`)}</select>`;
 }
 
 /** @param {{app:App, body:any, at:{db:number, pages:Pages, name:string}, open:(name:string)=>void, choose:(db:number)=>void}} p */
@@ -79,18 +63,8 @@ export function ObjectContent({ app, db, name, units, close }) {
     app.draw();
   };
   const remove = (/** @type {any} */ object) => async () => {
-    const isStack = db === 0 && object.type === "list";
-    const hidden = isStack ? ", any that are reserved or delayed, and its kept names" : "";
-    const text = () => {
-      const { limit, parked = 0 } = isStack ? loadStack(app, name) : {};
-      return html`${shown(name)} in database ${db} will be gone for good, with its ${amount(object)}${hidden}.
-        ${parked > 0 && html`<b class="group-note">This also deletes ${plural(parked, "parked job")} of its groups.</b>`}
-        <${LimitWarning} limit=${limit} />`;
-    };
-    if (!(await app.confirm(`Delete the ${types[object.type].title}`, text))) return;
-    const r = await write(app, "DELETE", path);
-    if (!failure(r)) close();
-    app.say(failure(r) || "Deleted.");
+    const offset = types[object.type].units ? m.offset : 0;
+    if (await deleteObject(app, { db, name, type: object.type, offset })) close();
   };
   const content = (/** @type {any} */ object) => {
     if (m.offset > 0 && m.offset >= object.size) {
