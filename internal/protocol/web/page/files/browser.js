@@ -18,6 +18,7 @@ import { pathOf } from "./names.js";
 import { DatabaseChoice, ObjectCard, Objects, objectsPath } from "./objects.js";
 import { StackCard } from "./queuecard.js";
 import { decoded, number, shown, size, timeSpan } from "./text.js";
+import { guardUnload, leaveEditor } from "./unsaved.js";
 
 /** @typedef {import("./main.js").App} App */
 
@@ -74,20 +75,30 @@ export function Browser({ app }) {
   const narrowed = m.pages.prefix || /** @type {any} */ (app.source).prefix;
   const count = (/** @type {number|undefined} */ n) =>
     n === undefined ? "" : `${number(n)}${narrowed && n === maxCounted ? "+" : ""}`;
-  const close = () => {
-    app.memory.stack = null; // the next card of a stack begins without an open form
-    return Object.assign(m, { name: "", editor: null });
-  };
+  guardUnload(app);
+  /** Closes the card, and then changes what the view shows. @param {()=>void} [change] */
+  const leaveCard = (change) =>
+    leaveEditor(app, () => {
+      app.memory.stack = null; // the next card of a stack begins without an open form
+      delete app.memory.loaded?.object; // the name may have other content when it is opened again
+      m.name = "";
+      m.editor = null;
+      change?.();
+    });
+  const close = () => leaveCard();
   const open = (/** @type {string} */ name) =>
-    Object.assign(m, { name, editor: m.type === "key" ? new Editor(app, name) : null });
-  const choose = (/** @type {string} */ type) => () => {
-    Object.assign(close(), { type }).pages.afters = [""];
-    app.draw();
-  };
-  const chooseDatabase = (/** @type {number} */ db) => {
-    m.db = db;
-    choose("all")();
-  };
+    leaveEditor(app, () => {
+      m.name = name;
+      m.editor = m.type === "key" ? new Editor(app, name) : null;
+    });
+  /** @type {(type:string, db?:number)=>Promise<void>} */
+  const choose = (type, db = m.db) =>
+    leaveCard(() => {
+      m.type = type;
+      m.db = db;
+      m.pages.afters = [""];
+    });
+  const chooseDatabase = (/** @type {number} */ db) => choose("all", db);
   const objects = (/** @type {any} */ body) =>
     html`<${Objects} app=${app} body=${body} at=${m} open=${open} choose=${chooseDatabase} />`;
   const { title, value, columns } = types[m.type];
@@ -112,19 +123,16 @@ export function Browser({ app }) {
           m.db === 0 &&
           Object.entries(types).map(
             ([type, t]) => html`<button type="button" key=${type} aria-pressed=${type === m.type}
-          onClick=${choose(type)}>${t.title} <small>${count(m.counts?.[`${type}s`])}</small></button>`,
+          onClick=${() => choose(type)}>${t.title} <small>${count(m.counts?.[`${type}s`])}</small></button>`,
           )
         }</span>
         <${Search} app=${app} pages=${m.pages} />
         <button type="button" onClick=${() => refresh(app)}>Refresh</button>
-        ${app.source.kind === "live" && html`<${Export} app=${app} db=${m.db} type=${m.type} pages=${m.pages} />`}
+        ${app.source.kind === "live" && html`<${Export} app=${app} list=${m} />`}
         ${
           m.type === "key" &&
           may(app, "write") &&
-          html`<button type="button" class="strong" onClick=${() => {
-            open("");
-            app.draw();
-          }}>New key</button>`
+          html`<button type="button" class="strong" onClick=${() => open("")}>New key</button>`
         }
       </div>
       ${loaded(reply, all ? objects : table)}

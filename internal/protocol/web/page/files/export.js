@@ -1,12 +1,18 @@
 // Saves what a search of the view Data shows, with all its pages, as a file that `drystone import` reads.
-import { failure, url } from "./api.js";
+import { endpoints, failure, findNode, url } from "./api.js";
 import { fetchGuarded } from "./guard.js";
 import { html } from "./html.js";
+import { typedPrefix } from "./listing.js";
 import { encodeName } from "./names.js";
 import { size } from "./text.js";
 import { authorization } from "./token.js";
 
 /** @typedef {import("./main.js").App} App */
+
+// An export may take any time, so only silence ends it. Its node may be silent while it skips data,
+// but not for long once the page has had to move to another node.
+const maxSilenceMs = 30_000;
+const maxSilenceAfterFailoverMs = 2000;
 
 const end = `,"end":true}\n`; // of the last line
 const incomplete =
@@ -23,30 +29,67 @@ export function download(blob, extension) {
 
 /**
  * Saves an export if it is complete, and returns a message. A link would not do: it cannot send the token.
+ * It throws an error if the node in use fails or falls silent.
  * @type {(path:string)=>Promise<string>}
  */
 async function saveExport(path) {
-  const r = await fetchGuarded(url(""), url(path), { cache: "no-store", headers: authorization() });
-  if (!r.ok) {
-    const body = await r.json().catch(() => null);
-    return failure({ status: r.status, headers: r.headers, ms: 0, body });
+  const node = endpoints.current;
+  const request = new AbortController();
+  let receivedAt = performance.now();
+  const watchdog = setInterval(() => {
+    const limit = endpoints.current === node ? maxSilenceMs : maxSilenceAfterFailoverMs;
+    if (performance.now() - receivedAt > limit) request.abort();
+  }, 500);
+  const progress = new TransformStream({
+    transform(chunk, output) {
+      receivedAt = performance.now();
+      output.enqueue(chunk);
+    },
+  });
+  try {
+    const r = await fetchGuarded(node, url(path), {
+      cache: "no-store",
+      signal: request.signal,
+      headers: authorization(),
+    });
+    if (!r.ok) {
+      const body = await r.json().catch(() => null);
+      return failure({ status: r.status, headers: r.headers, ms: 0, body });
+    }
+    const blob = await new Response(r.body?.pipeThrough(progress)).blob();
+    if ((await blob.slice(-end.length).text()) !== end) return incomplete;
+    download(blob, "jsonl");
+    return `Exported ${size(blob.size)}.`;
+  } finally {
+    clearInterval(watchdog);
   }
-  const blob = await r.blob();
-  if ((await blob.slice(-end.length).text()) !== end) return incomplete;
-  download(blob, "jsonl");
-  return `Exported ${size(blob.size)}.`;
 }
 
-/** @param {{app:App, db:number, type:string, pages:import("./listing.js").Pages}} p `type` may be "all" */
-export function Export({ app, db, type, pages }) {
-  const path = `v1/export?details=true&db=${db}&prefix=${encodeName(pages.prefix)}${type === "all" ? "" : `&type=${type}`}`;
+/** Is like saveExport, but starts again at another node if the first one fails. @param {string} path */
+async function saveFromAnyNode(path) {
+  const first = endpoints.current;
+  try {
+    return await saveExport(path);
+  } catch {
+    if (!(await findNode()) || endpoints.current === first) return incomplete;
+    return saveExport(path).catch(() => incomplete);
+  }
+}
+
+/**
+ * The button reads `list` when it is clicked, because the search may have changed since it was drawn.
+ * @param {{app:App, list:{db:number, type:string, pages:Parameters<typeof typedPrefix>[0]}}} p `type` may be "all"
+ */
+export function Export({ app, list }) {
   const start = async () => {
-    if (app.memory.exporting) return;
-    app.memory.exporting = true;
+    const { memory } = app;
+    if (memory.exporting) return;
+    const prefix = encodeName(typedPrefix(list.pages));
+    const type = list.type === "all" ? "" : `&type=${list.type}`;
+    memory.exporting = true;
     app.draw();
-    const message = await saveExport(path).catch(() => incomplete);
-    app.memory.exporting = false;
-    app.say(message);
+    app.say(await saveFromAnyNode(`v1/export?details=true&db=${list.db}&prefix=${prefix}${type}`));
+    memory.exporting = false;
   };
   return html`<button type="button" title="Save all pages of this list, with their values, as JSON lines" onClick=${start}>${app.memory.exporting ? "Exporting…" : "Export"}</button>`;
 }

@@ -110,15 +110,23 @@ export function Pager({ app, pages, body }) {
     <button type="button" disabled=${!next} onClick=${turn([...pages.afters, next])}>Next</button></div>`;
 }
 
+/** The prefixes that are typed, but not yet searched for. @type {WeakMap<Pages, string>} */
+const pendingPrefixes = new WeakMap();
+
+/** Returns the prefix in a list's search field, which the list follows after a delay. @param {Pages} pages */
+export const typedPrefix = (pages) => pendingPrefixes.get(pages) ?? pages.prefix;
+
 /** @param {{app:App, pages:Pages}} p */
 export function Search({ app, pages }) {
   const search = (/** @type {string} */ prefix) => {
     clearTimeout(pages.typing);
+    pendingPrefixes.delete(pages);
     if (prefix !== pages.prefix) Object.assign(pages, { prefix, afters: [""] });
     app.draw();
   };
   const typed = (/** @type {any} */ e) => {
     clearTimeout(pages.typing);
+    pendingPrefixes.set(pages, e.target.value);
     pages.typing = setTimeout(search, 400, e.target.value);
   };
   return html`<form role="search" class="search" onSubmit=${(/** @type {any} */ e) => {
