@@ -2,20 +2,34 @@
 import { html } from "./html.js";
 import { Live } from "./live.js";
 import { hasToken, setToken } from "./token.js";
+import { leaveEditor } from "./unsaved.js";
 
 /** @typedef {import("./main.js").App} App */
 
-/** Replaces the token, and reconnects without what the former one has read. @type {(app:App, token:string)=>void} */
-export function useToken(app, token) {
-  setToken(token);
+/** Reconnects, and drops everything that the page has read. @param {App} app */
+function reconnect(app) {
+  app.live();
   app.memory = {};
   app.line = "";
-  app.live();
+  app.told = "";
+}
+
+/** Replaces the token, and reconnects without what the former one has read. @type {(app:App, token:string)=>void} */
+export function useToken(app, token) {
+  leaveEditor(app, () => {
+    setToken(token);
+    reconnect(app);
+  });
 }
 
 /** @param {{app:App}} p */
 export function Login({ app }) {
   if (!(app.source instanceof Live && app.source.locked)) return null;
+  if (app.source.status) {
+    // The token was revoked. A new connection has no data to show behind the dialog.
+    reconnect(app);
+    return null;
+  }
   const show = (/** @type {any} */ e) => e && !e.open && e.showModal();
   const submit = (/** @type {any} */ e) => {
     e.preventDefault();
