@@ -1,6 +1,6 @@
 // A service's operations: a form for each, made from its schema in /openapi.json.
 import { curl } from "./act.js";
-import { failure, newKey } from "./api.js";
+import { failure, hasUnknownOutcome, newKey } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may } from "./listing.js";
 import { printable, utf8 } from "./text.js";
@@ -74,11 +74,16 @@ export function Operations({ app }) {
 
 /** @param {{app:App, operation:Operation}} p */
 function Form({ app, operation: o }) {
-  /** @type {{busy?:boolean, result?:string, problem?:string, line?:string}} */
+  /**
+   * `unresolved` is the last write, if its outcome is unknown.
+   * @type {{busy?:boolean, result?:string, problem?:string, line?:string,
+   *   unresolved?:{body:string, key:string}|null}}
+   */
   const m = ((app.memory.forms ||= {})[o.path] ||= {});
   const fields = fieldsOf(o.schema);
   const submit = async (/** @type {any} */ e) => {
     e.preventDefault();
+    if (m.busy) return; // a double click comes before the frame that disables the button
     Object.assign(m, { busy: true, result: "", problem: "", line: "" });
     try {
       const values = fields
@@ -87,16 +92,21 @@ function Form({ app, operation: o }) {
       const body = plain(o.schema).properties
         ? `{${values.map(([name, json]) => `${JSON.stringify(name)}:${json}`)}}`
         : values[0]?.[1];
+      // With its former key, a retry is not executed if the first attempt was.
+      const key = m.unresolved && m.unresolved.body === body ? m.unresolved.key : newKey();
       const call = {
         method: "POST",
         path: o.path,
         body,
-        headers: o.read ? undefined : { "Idempotency-Key": newKey() },
+        headers: o.read ? undefined : { "Idempotency-Key": key },
       };
       app.present();
       m.line = curl(call);
       const reply = await app.source.call(call.method, call.path, call.body, call.headers);
       m.problem = failure(reply);
+      // A retry that was refused reveals nothing about the first attempt.
+      const staysUnknown = key === m.unresolved?.key && reply.body?.outcome === "not_applied";
+      m.unresolved = !o.read && (hasUnknownOutcome(reply) || staysUnknown) ? { body, key } : null;
       m.result = m.problem
         ? ""
         : utf8(reply.bytes || new Uint8Array())
@@ -114,6 +124,7 @@ function Form({ app, operation: o }) {
     ${fields.map(([name, schema]) => html`<${Field} key=${name} name=${name || "input"} schema=${schema} />`)}
     <div class="buttons"><button class=${o.read ? "" : "strong"} disabled=${m.busy}>${o.read ? "Read" : "Send"}</button></div>
     ${m.problem && html`<p class="why" role="alert">${m.problem}</p>`}
+    ${m.problem && m.unresolved && html`<p class="none">If you send the same input again within 10 minutes, it is executed only once.</p>`}
     ${m.result && html`<output><code>${printable(m.result)}</code></output>`}
     ${m.line && html`<details><summary>The same with curl</summary><code>${m.line}</code></details>`}
   </form>`;
