@@ -131,7 +131,7 @@ func TestConcurrentEdit(t *testing.T) {
 
 	p.press(".conflict", "Save mine anyway")
 	p.press("#question", "Overwrite")
-	p.says("The key is saved.")
+	p.says("The key is saved, with a TTL of 3")
 	holds("green")
 	p.wait("TTL that the key had", `/^3\d\d\ds$/.test(document.querySelector("[name=ttl]").value)`)
 
@@ -239,6 +239,9 @@ func TestServiceForms(t *testing.T) {
 	p.press("[aria-label=add]", "Send")
 	p.says("The input is not a number. Nothing was sent.")
 	p.enter("[aria-label=add] input", "7")
+	p.loseNextReply()
+	p.press("[aria-label=add]", "Send")
+	p.says("it is executed only once")
 	p.press("[aria-label=add]", "Send")
 	p.wait("result", `document.querySelector("[aria-label=add] output")`)
 	p.press("[aria-label=get]", "Read")
