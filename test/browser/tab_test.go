@@ -45,7 +45,7 @@ type tab struct {
 
 // open opens a page of a node, in a window of so many pixels. The test fails if the browser
 // complains of anything, or asks a host that is not this machine.
-func open(t testing.TB, url string, width, height int) *tab {
+func open(t testing.TB, url string, width, height int, more ...chromedp.ExecAllocatorOption) *tab {
 	t.Helper()
 	port := must(strconv.Atoi(must(neturl.Parse(url))(t).Port()))(t)
 	var ports []string // any may be drawn; those of `dev` are 10,000 apart
@@ -60,7 +60,7 @@ func open(t testing.TB, url string, width, height int) *tab {
 	if os.Geteuid() == 0 { // Chromium does not start as root with its sandbox
 		flags = append(flags, chromedp.NoSandbox)
 	}
-	ctx, cancel := chromedp.NewExecAllocator(t.Context(), flags...)
+	ctx, cancel := chromedp.NewExecAllocator(t.Context(), append(flags, more...)...)
 	t.Cleanup(cancel)
 	return openIn(t, ctx, url, width, height)
 }
@@ -83,7 +83,7 @@ func openIn(t testing.TB, ctx context.Context, url string, width, height int) *t
 			}
 		case *network.EventRequestWillBeSent:
 			if u := e.Request.URL; strings.HasPrefix(u, "http://127.0.0.1:") ||
-				strings.HasPrefix(u, "http://localhost:") {
+				strings.HasPrefix(u, "https://127.0.0.1:") || strings.HasPrefix(u, "http://localhost:") {
 				p.asked++
 			} else if !strings.HasPrefix(u, "blob:") {
 				p.seen = append(p.seen, "a request to "+u)
