@@ -21,9 +21,12 @@ import (
 //	POST /N/ACTION  executes an action on node N, and returns an actionResult
 //	GET  /N/ACTION  executes nothing; the actionResult shows whether the key K is already used
 //	POST /down      stops the cluster
+//	PUT    /lease   renews the lease L
+//	DELETE /lease   ends the lease L
 //
 // The query ?key=K&request=R gives an action an idempotency key K, so that it is executed at most
 // once. R is a digest of the request, which detects a key that is reused for a different request.
+// The query ?lease=L names a lease, at whose end an action is undone; see package faultlease.
 // An error has status 409 and a controlError as its body.
 
 // clusterInfo is the state of the supervisor and of its child processes.
@@ -55,6 +58,8 @@ func (s *supervisor) serveControl(l net.Listener) {
 	mux.HandleFunc("POST /{node}/{action}", s.handleAction)
 	mux.HandleFunc("GET /{node}/{action}", s.handleKeyLookup)
 	mux.HandleFunc("POST /down", s.handleDown)
+	mux.HandleFunc("PUT /lease", s.handleRenewLease)
+	mux.HandleFunc("DELETE /lease", s.handleEndLease)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	_ = server.Serve(l)
 }
@@ -83,7 +88,11 @@ func (s *supervisor) handleAction(w http.ResponseWriter, r *http.Request) {
 		defer cancel()
 	}
 	_, replayed, err := s.keys.Do(ctx, key, r.FormValue("request"), func() ([]byte, error) {
-		return nil, n.do(ctx, action)
+		lease := r.FormValue("lease")
+		if lease != "" {
+			defer s.leases.Start(lease)
+		}
+		return nil, n.do(ctx, action, lease)
 	})
 	if err == nil && !replayed && (action == "start" || action == "restart") && s.majorityRunning() {
 		err = n.awaitCatchUp(r.Context())

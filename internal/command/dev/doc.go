@@ -15,7 +15,7 @@
 //
 // A Client uses the control socket to kill, stop, start, pause and resume nodes. The subcommands of
 // `dev` use a Client. So does a node, when a request to its /v1/faults route asks for such an
-// action.
+// action. If that request names a lease, the supervisor undoes the action when the lease ends.
 //
 // Errors for the user are of type *failure.Error.
 package dev

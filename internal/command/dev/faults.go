@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/protocol/faultlease"
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
 )
 
@@ -25,34 +26,31 @@ import (
 // stop or pause its own process.
 const selfActionTimeout = 200 * time.Millisecond
 
-// ProcessFunc returns the function that a node calls to kill, stop, start, pause or resume a node
-// of the dev cluster in dir. The function forwards the action to the cluster's supervisor.
-func (p Program) ProcessFunc(dir string) faults.ProcessFunc {
+// Supervisor returns the supervisor of the dev cluster in dir, for a node of that cluster.
+func (p Program) Supervisor(dir string) faultlease.Supervisor { return supervisorClient{p, dir} }
+
+// supervisorClient forwards a node's requests to the control socket.
+type supervisorClient struct {
+	program Program
+	dir     string
+}
+
+func (s supervisorClient) Process(lease string) faults.ProcessFunc {
 	return func(ctx context.Context, action faults.ProcessAction) (replayed bool, err error) {
-		c, err := p.NewClient(dir)
-		if err != nil {
-			return false, err
-		}
 		if !action.Wait {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, selfActionTimeout)
 			defer cancel()
 		}
-		method, route := http.MethodPost, fmt.Sprintf("/%d/%s", action.Node, action.Do)
-		if action.Key != "" {
-			route += "?" + url.Values{"key": {action.Key}, "request": {action.Request}}.Encode()
-		}
+		method := http.MethodPost
 		if action.Check {
 			method = http.MethodGet
 		}
+		query := url.Values{"key": {action.Key}, "request": {action.Request}, "lease": {lease}}
+		route := fmt.Sprintf("/%d/%s?%s", action.Node, action.Do, query.Encode())
 		var result actionResult
-		err = c.call(ctx, method, route, &result)
-		var f *failure.Error
+		err = s.call(ctx, method, route, &result)
 		switch {
-		case errors.As(err, &f):
-			return false, &faults.ProcessError{
-				Detail: words.OfProgram(p.Name, f.Text), Next: words.OfProgram(p.Name, f.Next),
-			}
 		case result.KeyReused:
 			return false, idempotency.ErrKeyReused
 		case result.TableFull:
@@ -60,6 +58,31 @@ func (p Program) ProcessFunc(dir string) faults.ProcessFunc {
 		}
 		return result.Replayed, err
 	}
+}
+
+func (s supervisorClient) RenewLease(ctx context.Context, lease string) error {
+	return s.call(ctx, http.MethodPut, "/lease?lease="+url.QueryEscape(lease), &struct{}{})
+}
+
+func (s supervisorClient) EndLease(ctx context.Context, lease string) error {
+	return s.call(ctx, http.MethodDelete, "/lease?lease="+url.QueryEscape(lease), &struct{}{})
+}
+
+// call is like Client.call, but returns an error for the user as a *faults.ProcessError.
+func (s supervisorClient) call(ctx context.Context, method, route string, result any) error {
+	c, err := s.program.NewClient(s.dir)
+	if err != nil {
+		return err
+	}
+	err = c.call(ctx, method, route, result)
+	var f *failure.Error
+	if errors.As(err, &f) {
+		name := s.program.Name
+		return &faults.ProcessError{
+			Detail: words.OfProgram(name, f.Text), Next: words.OfProgram(name, f.Next),
+		}
+	}
+	return err
 }
 
 // FaultRequest is a request to a node's /v1/faults.

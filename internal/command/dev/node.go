@@ -43,6 +43,7 @@ type node struct {
 	console    io.Writer // receives the node's warnings, and a message when it exits
 
 	actionMu sync.Mutex // allows only one action (kill, start, pause, …) at a time
+	lease    string     // of the last action, or ""; guarded by actionMu
 
 	mu        sync.Mutex
 	state     string
@@ -92,10 +93,16 @@ func (n *node) alive() bool {
 func (n *node) aliveLocked() bool { return n.state == stateRunning || n.state == statePaused }
 
 // do executes an action on the node's process (see api.ProcessActions). After "start" and "restart"
-// it waits until the node serves HTTP.
-func (n *node) do(ctx context.Context, action string) error {
+// it waits until the node serves HTTP. If the action succeeds, its lease replaces the node's lease,
+// so that an earlier lease cannot undo it. lease may be "".
+func (n *node) do(ctx context.Context, action, lease string) (err error) {
 	n.actionMu.Lock()
 	defer n.actionMu.Unlock()
+	defer func() {
+		if err == nil {
+			n.lease = lease
+		}
+	}()
 	switch action {
 	case "kill":
 		return n.terminate(stateKilled)

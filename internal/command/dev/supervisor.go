@@ -23,6 +23,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command/logqueue"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/protocol/faultlease"
 	"github.com/drystone-store/drystone/internal/protocol/idempotency"
 )
 
@@ -54,6 +55,7 @@ type supervisor struct {
 	downOnce    sync.Once
 	startFailed chan error        // receives an error if all nodes exit during startup
 	keys        idempotency.Table // deduplicates retried actions, such as a kill, by idempotency key
+	leases      *faultlease.Timers
 }
 
 // Run runs a cluster until this process receives a signal or `dev down` is run. Once the cluster
@@ -85,6 +87,7 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 		program: p, dir: dir, layout: layout, console: console, down: make(chan struct{}),
 		startFailed: make(chan error, 1), insecureBind: o.InsecureBind,
 	}
+	s.leases = faultlease.NewTimers(s.undoLease)
 	return s.run(o, ready)
 }
 
@@ -245,6 +248,7 @@ func (s *supervisor) stopAll(signals <-chan os.Signal) error {
 		wg.Go(func() {
 			n.actionMu.Lock()
 			defer n.actionMu.Unlock()
+			n.lease = "" // or its end would start the node again
 			if n.alive() {
 				errs[i] = n.terminate(stateStopped)
 			}

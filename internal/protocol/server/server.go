@@ -36,10 +36,10 @@ import (
 	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/node/backup"
 	"github.com/drystone-store/drystone/internal/node/events"
-	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/memory"
 	"github.com/drystone-store/drystone/internal/node/sockets"
 	"github.com/drystone-store/drystone/internal/node/transport"
+	"github.com/drystone-store/drystone/internal/protocol/faultlease"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/http1"
 )
@@ -71,9 +71,9 @@ type Config struct {
 	// RestrictRemote limits the remote callers of Server.Handler; see web.Config.RestrictRemote.
 	RestrictRemote bool
 
-	// Process kills, pauses or starts the process of a node of this cluster, for fault injection. If
-	// it is nil, requests for such faults are refused.
-	Process faults.ProcessFunc
+	// Supervisor kills, pauses or starts the process of a node of this cluster, for fault injection.
+	// If it is nil, requests for such faults are refused.
+	Supervisor faultlease.Supervisor
 
 	// WarnOfFlags, if not nil, adds the warnings about the node's flags to its status. It is called
 	// concurrently.
@@ -225,7 +225,7 @@ func Start(c Config) (*Server, error) {
 	s.api = web.New(s.gateway, web.Config{
 		Hosts:     slices.Concat(ownAddresses, c.candidateAddresses(), c.Hosts),
 		Resources: s.resources,
-		Logger:    log, Routes: c.Routes, Faults: s.node, Process: c.Process,
+		Logger:    log, Routes: c.Routes, Faults: s.node, Supervisor: c.Supervisor,
 		Metrics: s.scrape, Profiles: c.Profiles,
 		Others: s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
 		HasTokens: c.Tokens != "", AnyPeerAddress: c.Node.Dial != nil,

@@ -15,8 +15,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/node/faults"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
+	"github.com/drystone-store/drystone/internal/protocol/faultlease"
 )
 
 // Config configures an API. The zero value serves requests that are addressed to loopback.
@@ -33,9 +33,9 @@ type Config struct {
 	// last up to date, or the zero time. It may be nil.
 	Resources func(*api.Status) (backup time.Time)
 
-	Faults  FaultInjector      // serves /v1/faults; if nil, those routes do not exist
-	Process faults.ProcessFunc // kills, pauses or starts a node's process; may be nil
-	Others  http.RoundTripper  // sends requests to other nodes; defaults to httpclient.Direct
+	Faults     FaultInjector         // serves /v1/faults; if nil, those routes do not exist
+	Supervisor faultlease.Supervisor // kills, pauses or starts a node's process; may be nil
+	Others     http.RoundTripper     // sends requests to other nodes; defaults to httpclient.Direct
 
 	// AllowPlain serves requests that come without TLS to a port from ListenTLS.
 	AllowPlain bool

@@ -78,11 +78,12 @@ func (k *faultKeys) store(ctx context.Context, key string, r faultRecord) ([]byt
 // faultRequest is a request to a route under /v1/faults.
 type faultRequest struct {
 	*Exchange
-	ctx   context.Context // ends at the request's deadline
-	key   string          // the idempotency key, or ""
-	node  FaultInjector
-	keys  *faultKeys
-	local bool // ?local=true: do not forward the request to other nodes
+	ctx    context.Context // ends at the request's deadline
+	key    string          // the idempotency key, or ""
+	node   FaultInjector
+	keys   *faultKeys
+	leases *faultLeases
+	local  bool // ?local=true: do not forward the request to other nodes
 
 	digest   string              // hash of the request; set for writes with an idempotency key
 	unscoped bool                // retries a request that had no token; see adoptUnscoped

@@ -35,11 +35,18 @@ type FaultInjector interface {
 	Heal(id string) []api.Fault
 }
 
+// leasedFault is the body of a request to inject a fault.
+type leasedFault struct {
+	api.Fault
+	Lease string `json:"lease,omitempty"` // the fault ends with this lease; "": it has none
+}
+
 func (a *API) addFaults() {
 	node, keys := a.config.Faults, &faultKeys{}
 	if node == nil {
 		return
 	}
+	leases := newFaultLeases(node)
 	on := func(route string, serve func(*faultRequest), parameters ...string) {
 		a.Handle(route, admin, func(x *Exchange) {
 			p, _ := x.Parameters(parameters...)
@@ -56,7 +63,8 @@ func (a *API) addFaults() {
 			ctx, cancel := x.Call.Context(x.r.Context())
 			defer cancel()
 			serve(&faultRequest{
-				Exchange: x, ctx: ctx, key: x.Call.Identity().Key, node: node, keys: keys, local: local,
+				Exchange: x, ctx: ctx, key: x.Call.Identity().Key, node: node, keys: keys, leases: leases,
+				local: local,
 			})
 		})
 	}
@@ -64,6 +72,8 @@ func (a *API) addFaults() {
 	on("POST /v1/faults", (*faultRequest).makeFault, "local")
 	on("DELETE /v1/faults", (*faultRequest).healFaults, "local")
 	on("DELETE /v1/faults/{id}", (*faultRequest).healFaults, "local")
+	on("PUT "+faultLeasePath+"{name}", (*faultRequest).renewLease, "local")
+	on("DELETE "+faultLeasePath+"{name}", (*faultRequest).endLease, "local")
 	on("GET "+faultRecordPath+"{key}", (*faultRequest).showRecord)
 	on("PUT "+faultRecordPath+"{key}", (*faultRequest).storeRecord)
 }
@@ -129,7 +139,7 @@ func (q *faultRequest) makeFault() {
 		q.Fail(gateway.ErrNoStatus())
 		return
 	}
-	by := injectingNode(&f)
+	by := injectingNode(&f.Fault)
 	for _, id := range slices.Concat(f.Link, f.Cut, []uint64{by}) {
 		if id > 0 && memberOf(s, id) == nil {
 			q.Failf(api.CodeNoSuchMember, "Node %d is not a member.", id)
@@ -160,21 +170,21 @@ func (q *faultRequest) makeFault() {
 	q.finish(made)
 }
 
-func encodeFault(f api.Fault) string {
+func encodeFault(f leasedFault) string {
 	body, err := json.Marshal(f)
 	assert(err == nil, "web: a fault cannot be encoded as JSON")
 	return string(body)
 }
 
 // impose injects a fault at this node.
-func (q *faultRequest) impose(f api.Fault) (faultList, error) {
+func (q *faultRequest) impose(f leasedFault) (faultList, error) {
 	return q.applyLocally(func() ([]api.Fault, error) {
-		if refusal := q.node.Impose(q.ctx, f); refusal != "" {
+		if refusal := q.leases.impose(q.ctx, f); refusal != "" {
 			p := gateway.NewError(gateway.CodeFaultRefused, words.Sentence(refusal))
 			return nil, p
 		}
 		f.Text = f.Says()
-		return []api.Fault{f}, nil
+		return []api.Fault{f.Fault}, nil
 	})
 }
 
@@ -197,7 +207,7 @@ func memberOf(s api.Status, id uint64) *api.MemberStatus {
 
 // readFault parses and validates the fault in the request body. It assigns an ID if the client has
 // not chosen one.
-func (q *faultRequest) readFault() (f api.Fault, ok bool) {
+func (q *faultRequest) readFault() (f leasedFault, ok bool) {
 	ok = q.readObject(
 		webjson.String("id", &f.ID), webjson.String("text", &f.Text),
 		webjson.Uints("link", &f.Link, api.MaxFaultNodes),
@@ -209,12 +219,16 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 		webjson.Bool("fail_sync", &f.FailSync),
 		webjson.Uint("clock", &f.Clock, 1), webjson.OneOf("fire", &f.Fire, "election"),
 		webjson.Uint("node", &f.Node, 1), webjson.OneOf("do", &f.Do, api.ProcessActions...),
+		webjson.String("lease", &f.Lease),
 	)
 	if !ok {
 		return f, false
 	}
 	if mistake := f.Mistake(); mistake != "" {
 		q.Fail(gateway.NewError(gateway.CodeBadRequest, mistake))
+		return f, false
+	}
+	if f.Lease != "" && !q.Check(gateway.CheckName(f.Lease)) {
 		return f, false
 	}
 	// Ignore the fault's text from the client, because the server generates it. Remove duplicate node
@@ -238,9 +252,9 @@ func (q *faultRequest) readFault() (f api.Fault, ok bool) {
 }
 
 // actOnProcess asks the supervisor (drystone dev) to kill, pause or start a node's process.
-func (q *faultRequest) actOnProcess(f api.Fault) {
-	act := q.api.config.Process
-	if act == nil {
+func (q *faultRequest) actOnProcess(f leasedFault) {
+	supervisor := q.api.config.Supervisor
+	if supervisor == nil {
 		p := gateway.NewError(gateway.CodeFaultRefused,
 			"This node cannot kill, pause or start node processes, because it has no process supervisor.")
 		p.Next = "Run the cluster with `drystone dev`, or control the process with the tool that " +
@@ -248,6 +262,7 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 		q.Fail(p)
 		return
 	}
+	act := supervisor.Process(f.Lease)
 	// If the action kills or pauses this node, it must wait until the response is sent. In that case
 	// the first call of act (with Check set) only checks the idempotency key, and a second call acts.
 	s, _ := q.api.gateway.LocalStatus()
@@ -265,14 +280,14 @@ func (q *faultRequest) actOnProcess(f api.Fault) {
 	}
 	f.Text = f.Says()
 	if hub := q.api.gateway.Events(); hub != nil && !replayed {
-		hub.TellFault(f.ID, f, false, f.Text)
+		hub.TellFault(f.ID, f.Fault, false, f.Text)
 	}
 	// finish stores the reply on the other nodes. Skip the node that was just paused, because the
 	// client would have to wait for that request to time out.
 	if f.Do == "pause" {
 		q.reached = slices.DeleteFunc(q.reached, func(m *api.MemberStatus) bool { return m.ID == f.Node })
 	}
-	q.finish(faultList{Faults: []api.Fault{f}, executed: !replayed})
+	q.finish(faultList{Faults: []api.Fault{f.Fault}, executed: !replayed})
 	if itself && !replayed {
 		// The response is complete, so errors cannot be reported.
 		_ = http.NewResponseController(q.w).Flush()

@@ -110,7 +110,7 @@ func TestProcessFaults(t *testing.T) {
 			t.Errorf("%s: %+v", c.body, got)
 		}
 	}
-	f.API.Config().Process = nil
+	f.API.Config().Supervisor = nil
 	f.JSON("POST", "/v1/faults", `{"node":2,"do":"kill"}`).
 		WantProblem(t, 409, "fault_refused", "not_applied")
 }

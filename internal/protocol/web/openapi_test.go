@@ -64,6 +64,8 @@ var samples = map[string][]string{
 	"makeFault":              {`POST /v1/faults {"link":[1,2],"loss":1}`, `POST /v1/faults {"disk":3,"stall_ms":9}`, `POST /v1/faults {"clock":1,"fire":"election"}`},
 	"healFaults":             {"DELETE /v1/faults"},
 	"healFault":              {"DELETE /v1/faults/a"},
+	"renewFaultLease":        {"PUT /v1/faults/leases/a", "PUT /v1/faults/leases/unreachable"},
+	"endFaultLease":          {"DELETE /v1/faults/leases/a", "DELETE /v1/faults/leases/unreachable"},
 	"showFaultReply":         {"GET /v1/faults/replies/used"},
 	"storeFaultReply":        faultReplySamples,
 	"browse":                 {"GET /v1/browse?type=stack", "GET /v1/browse?type=key"},

@@ -37,7 +37,23 @@ func NewPeers() *Peers {
 	return o
 }
 
-// controlProcess fakes the supervisor of a dev cluster, in which node 3 has already been killed.
+// supervisor fakes the supervisor of a dev cluster. Requests for the lease "unreachable" fail.
+type supervisor struct{}
+
+func (supervisor) Process(string) faults.ProcessFunc { return controlProcess }
+
+func (supervisor) RenewLease(_ context.Context, lease string) error {
+	if lease == "unreachable" {
+		return &faults.ProcessError{Detail: "the dev cluster does not respond"}
+	}
+	return nil
+}
+
+func (s supervisor) EndLease(ctx context.Context, lease string) error {
+	return s.RenewLease(ctx, lease)
+}
+
+// controlProcess acts on a dev cluster in which node 3 has already been killed.
 func controlProcess(_ context.Context, a faults.ProcessAction) (replayed bool, err error) {
 	if a.Node == 3 && a.Do == "kill" {
 		err = &faults.ProcessError{

@@ -49,7 +49,7 @@ func StartWith(t *testing.T, c gateway.Config, hosts ...string) *Server {
 	log := f.Log.Logger()
 	c.Application, c.Version = *Application, "test"
 	f.API = webtest.NewAPIWith(f.Service, c, web.Config{
-		Hosts: hosts, Logger: log, Others: f.Peers, Process: controlProcess,
+		Hosts: hosts, Logger: log, Others: f.Peers, Supervisor: supervisor{},
 	})
 	f.Descriptors.Store(int64(sockets.Descriptors()))
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
