@@ -11,6 +11,7 @@ import { after, timeOf } from "./recording.js";
  * @property {string} text what it asks for
  * @property {"request"|"waiting"|"reply"|"done"} phase
  * @property {number} way how far the request or the reply has travelled, 0 to 1
+ * @property {string} [response] in a lesson, the words for a successful reply
  * @property {number} [home] in a lesson with several clients, the node beside which this one stands
  */
 

@@ -17,8 +17,9 @@ function replyOf(e) {
 }
 
 /** @type {(x:Exchange, scene:Scene)=>string} */
-function progress({ event: e, phase }, scene) {
+function progress({ event: e, phase, response }, scene) {
   if (phase === "request") return `to ${name(e.node)}`;
+  if (phase === "done" && response && replyOf(e)[1] === "good") return `✓ ${response}`;
   if (phase === "done") return `${replyOf(e)[0]} ${replyOf(e)[2]}`;
   const index = (e.outcome === "applied" && !e.replayed && e.index) || 0;
   return index && (phase === "reply" || scene.nodes.some((n) => (n.state.commit || 0) >= index))
