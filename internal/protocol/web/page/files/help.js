@@ -17,7 +17,8 @@ export function Help({ app }) {
     <form method="dialog"><button class="plain close" aria-label="Close">✕</button></form>
     <h2 id="help-title" tabindex="-1" autofocus>How to read this page</h2>
     <p>Each circle is a <strong>node</strong>: a process that keeps a copy of the data. One of them, the <strong>leader</strong> (★),
-      orders all writes and replicates them to the followers as entries of a <strong>log</strong>. An entry is <strong>committed</strong> once a majority has it on disk.</p>
+      orders all writes and replicates them to the followers as entries of a <strong>log</strong>. An entry of the leader's own term is <strong>committed</strong> once a majority has it on disk,
+      and all earlier entries are committed with it.</p>
     <p>The <strong>arc</strong> around a node is its <strong>election timer</strong>, which each message from the leader resets. When it expires,
       the node first holds a <strong>pre-vote</strong>, to check that it could win. Then it becomes a <strong>candidate</strong> and
       requests votes in a new <strong>term</strong>. Each term has at most one leader, and one of six colours.</p>

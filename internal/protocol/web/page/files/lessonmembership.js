@@ -95,7 +95,7 @@ export const membership = {
         },
     },
     {
-      say: "Once that entry is committed, the old voters cannot decide alone, and the second stage is safe.",
+      say: "Once that entry is committed, a majority of the old voters is no longer enough, so the second stage is safe.",
       button: "Complete the change",
       claims: ({ memory: { old, added, index } }, { leader }) =>
         leader && {
