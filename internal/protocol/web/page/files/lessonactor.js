@@ -2,6 +2,7 @@
 import { endpoints, failure, newKey } from "./api.js";
 import { entryAt } from "./cut.js";
 import { resumeAll } from "./disturb.js";
+import { FaultLease } from "./lessonlease.js";
 import { sceneAt } from "./scene.js";
 
 const timeoutMs = 12_000; // of the cluster's time, for what a step waits for
@@ -27,6 +28,10 @@ export class Actor {
     this.stopped = false;
     /** The link faults and partitions that the lesson has in force, by ID. @type {Map<string, any>} */
     this.faults = new Map();
+    /** The nodes that the lesson keeps killed or paused. @type {Set<number>} */
+    this.halted = new Set();
+    /** On a real cluster, from the lesson's first fault on. @type {FaultLease|null} */
+    this.lease = null;
     /** What the steps pass on to each other. @type {any} */
     this.memory = {};
   }
@@ -55,6 +60,15 @@ export class Actor {
   /** The type of message with which an election begins. */
   get campaign() {
     return this.real ? "PreVote" : "RequestVote";
+  }
+
+  /** Whether a fault is in force, or a node is halted, and the lesson is not the cause. */
+  get hasOtherFaults() {
+    const { faults, nodes } = this.scene;
+    return (
+      faults.some((e) => !this.faults.has(e.id || "")) ||
+      nodes.some((n) => ["down", "paused"].includes(n.life) && !this.halted.has(n.id))
+    );
   }
 
   /** @param {number} id */
@@ -87,6 +101,15 @@ export class Actor {
     const headers = { "Drystone-Timeout": timeout, "Idempotency-Key": newKey() };
     const base = (this.real && endpoints.members.get(node)) || "";
     return this.call("POST", `${base}v1/stacks/drystone-lesson/push`, value, headers);
+  }
+
+  /** Deletes the lessons' stack from a real cluster, where an earlier lesson may have left values. */
+  async clearStack() {
+    if (!this.real) return;
+    const headers = { "Idempotency-Key": newKey() };
+    const r = await this.call("DELETE", "v1/stacks/drystone-lesson", undefined, headers);
+    if (failure(r) && r.body?.code !== "no_such_stack") throw new Error(failure(r));
+    await this.until(() => this.settled);
   }
 
   /** Waits for a write, and returns the index of its entry. @param {Promise<import("./api.js").Reply>} write */
@@ -134,16 +157,28 @@ export class Actor {
 
   /** Injects faults. A node that is killed takes the faults on its links with it. @param {any[]} bodies */
   async fault(...bodies) {
+    this.checkStopped();
+    if (this.real) this.lease ||= new FaultLease(this.faults, (why) => this.onLeaseLost(why));
+    const leased = this.lease && { lease: this.lease.name };
     const problems = await Promise.all(
       bodies.map(async (f) => {
-        const r = await this.call("POST", "v1/faults", f);
+        const r = await this.call("POST", "v1/faults", { ...f, ...leased });
         if (failure(r)) return failure(r);
         if (f.link || f.cut) this.faults.set((r.body.faults?.[0] || r.body).id, f);
+        if (f.do === "resume") this.halted.delete(f.node);
+        else if (f.node) this.halted.add(f.node);
         if (f.do === "kill") await this.heal((other) => other.link?.[0] === f.node);
         return "";
       }),
     );
     if (problems.some(Boolean)) throw new Error(problems.find(Boolean));
+  }
+
+  /** Forgets the faults of a lease that has ended. @param {string} _why */
+  onLeaseLost(_why) {
+    this.lease = null;
+    this.faults.clear();
+    this.halted.clear();
   }
 
   /** Heals some of the lesson's faults, or all faults. @param {(fault:any)=>boolean} [which] */
@@ -157,6 +192,7 @@ export class Actor {
   /** Starts a node. It does not wait for the response, which needs a committed entry. @param {number} id */
   async start(id) {
     this.call("POST", "v1/faults", { node: id, do: "start" });
+    this.halted.delete(id);
     await this.until(() => this.node(id)?.life === "up");
   }
 
@@ -219,6 +255,7 @@ export class Actor {
   /** Starts and resumes all nodes, and heals all faults. */
   async restore() {
     this.faults.clear();
+    this.halted.clear();
     await Promise.all(
       resumeAll({ now: this.scene }).map((c) => this.source.call(c.method, c.path, c.body)),
     );
@@ -242,6 +279,7 @@ export class Actor {
 
   /**
    * Calms the cluster, and stores its leader, the followers, the term and the next index in `memory`.
+   * `index` moves on with the steps, and `firstIndex` separates this walk from earlier ones.
    * @param {boolean} [here] whether the page's node leads. It is never killed, since not every page can fail over.
    */
   async begin(here = false) {
@@ -250,6 +288,12 @@ export class Actor {
       await this.transfer(here ? this.self : this.order[1]);
     const [leader, ...followers] = this.order;
     const { term, last = 0 } = this.node(leader)?.state || {};
-    return Object.assign(this.memory, { leader, followers, term, index: last + 1 });
+    return Object.assign(this.memory, {
+      leader,
+      followers,
+      term,
+      index: last + 1,
+      firstIndex: last + 1,
+    });
   }
 }

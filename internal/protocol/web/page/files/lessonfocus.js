@@ -7,11 +7,15 @@ import { exchangeAt, exchangesAt, hopMs } from "./requests.js";
 /** @typedef {import("./lessonrun.js").Run} Run */
 /** @typedef {import("./scene.js").Scene} Scene */
 
-/** @param {import("./events.js").Event} e */
-const isOwnRequest = (e) => /^(drystone-lesson$|attack-)/.test(e.name || "");
+/** Deleting the stack only prepares a lesson. @param {import("./events.js").Event} e */
+const isOwnRequest = (e) =>
+  /^(drystone-lesson$|attack-)/.test(e.name || "") && !/delete/.test(e.operation || "");
 
 /** @param {import("./events.js").Entry} e */
 const isOwnEntry = (e) => /push drystone-lesson |decide attack-|KiB/.test(e.text || "");
+
+/** Reports whether an index is from before this walk through the lesson. @type {(run:Run, index:number)=>boolean} */
+const isEarlier = ({ real, memory }, index) => real && index < (memory.firstIndex ?? Infinity);
 
 /**
  * Returns the exchanges of the clients that a lesson has placed beside nodes of the model.
@@ -41,8 +45,9 @@ export function focusScene(run, scene, previous) {
   const { log = [], commit = 0 } = previous?.leader?.state || {};
   for (const n of scene.nodes) {
     const earlier = log.filter((e) => e.index <= Math.min(commit, n.state.commit || 0));
-    const stack = n.state.stack?.name === "drystone-lesson" ? n.state.stack : undefined;
-    n.state = { ...n.state, earlier, stack };
+    const { stack } = n.state;
+    const isOwn = stack?.name === "drystone-lesson" && !isEarlier(run, stack.index);
+    n.state = { ...n.state, earlier, stack: isOwn ? stack : undefined };
   }
   scene.exchanges = exchangesAt(run.source.recording, scene.at, 0, isOwnRequest);
   return scene;
@@ -89,6 +94,7 @@ export function simplifyScene(run, scene) {
     exchanges: exchanges.map((x) => ({
       ...x,
       text: x.text.replace(/ (drystone-lesson|attack-\w+)/, ""),
+      response: run.lesson.response?.((run.shown || run).memory),
     })),
   };
 }
@@ -120,12 +126,11 @@ export function chooseIndexes(run, scene, count) {
     (e) =>
       isOwnEntry(e) || e.kind === "noop" || (e.kind === "config" && run.shows("configuration")),
   );
-  return choose([
-    ...claimed,
-    ...followed,
-    unused[0],
-    ...ends,
-    ...relevant.map((e) => e.index),
-    ...unused,
-  ]);
+  const leftOver = entries
+    .filter((e) => isOwnEntry(e) && isEarlier(run, e.index))
+    .map((e) => e.index);
+  const context = [...ends, ...relevant.map((e) => e.index)].filter(
+    (index) => !leftOver.includes(index),
+  );
+  return choose([...claimed, ...followed, unused[0], ...context, ...unused]);
 }

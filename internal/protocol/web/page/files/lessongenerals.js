@@ -21,16 +21,19 @@ async function propose(l, hours) {
   }
   const agreed = (await Promise.all(replies)).every((r) => r.body?.value === m.proposals[0].hour);
   await l.until(() => agreed, 0);
+  m.decision = m.proposals[0].hour;
 }
 
 /** All nodes have committed the proposals. @type {(l:Run, text:string)=>import("./claims.js").Claims} */
 function decided({ memory: { leader, followers, term, proposals } }, text) {
-  const { index } = proposals.at(-1);
   return {
     text,
     leader,
     replied: true,
-    nodes: [{ ids: [leader, ...followers], entry: { index, term, committed: true } }],
+    nodes: proposals.map((/** @type {{index:number}} */ { index }) => ({
+      ids: [leader, ...followers],
+      entry: { index, term, committed: true },
+    })),
   };
 }
 
@@ -43,6 +46,7 @@ export const generals = {
   about: "Messages are lost, but all nodes agree on one hour.",
   label: ({ proposals, term }, e) =>
     (e.term === term && proposals?.find((/** @type {any} */ p) => p.index === e.index)?.hour) || "",
+  response: ({ decision }) => decision && `response: "${decision}"`,
   uses: ["leader", "log", "majority", "term", "pre-vote", "no-op", "index", "fault", "loss"],
   steps: [
     {

@@ -26,7 +26,7 @@ export const replication = {
   title: "Log replication",
   nodes: 3,
   data: true,
-  about: "An entry is committed once a majority has it.",
+  about: "The leader copies each new entry to a majority, and then commits it.",
   uses: ["leader", "log", "majority", "stack", "term", "pre-vote", "no-op"],
   steps: [
     {
@@ -36,6 +36,7 @@ export const replication = {
       say: "An entry has the same position in every log: its index, shown above the column.",
       run: async (l) => {
         await l.begin(true);
+        await l.clearStack();
         l.watch();
         l.memory.index = await l.indexOf(l.push("apple"));
       },

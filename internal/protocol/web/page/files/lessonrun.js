@@ -36,6 +36,7 @@ import { advance, sceneAt } from "./scene.js";
  * @property {Part[]} uses the parts of the picture that it takes from earlier lessons
  * @property {Step[]} steps
  * @property {(memory:any, e:Entry)=>string} [label] its name for an entry; "": as usual
+ * @property {(memory:any)=>string|undefined} [response] the response that its client shows in place of “done”
  */
 /**
  * A finished step. It keeps its scene, because the recording forgets.
@@ -47,6 +48,7 @@ const stepMs = 13_000; // of real time: slow motion hurries to end a step by the
 const minPlayMs = 4000; // but may take this long after a slow action
 const searchMs = 5000; // of the recording after a step's action, within which its scene must come
 const maxAttempts = 5; // a busy machine holds elections that no step has asked for
+const retryHint = "Trying again first sets up what the step needs.";
 
 export class Run extends Actor {
   /** @param {import("./main.js").App} app @param {Lesson} lesson */
@@ -60,6 +62,7 @@ export class Run extends Actor {
     this.began = 0; // the moment at which the running step's action began
     this.broken = false; // the cluster may not be as the earlier steps left it
     this.preparing = false; // the earlier steps are being repeated
+    this.restartedAt = -1; // the last step for which they were repeated
     this.skipping = false;
     this.borrowed = false; // the model has replaced the cluster only for this lesson
     this.displaced = false; // because the cluster is too busy
@@ -178,6 +181,7 @@ export class Run extends Actor {
     else this.app.player.paused = true;
     this.preparing = this.broken;
     this.broken = true;
+    if (this.preparing && this.step > 0) this.restartedAt = this.step;
     for (let i = 0; this.preparing && i < this.step; i++) this.pauses[i] = await this.perform(i);
     this.preparing = false;
     this.say = this.sayOf(this.step);
@@ -228,13 +232,31 @@ export class Run extends Actor {
       } catch (err) {
         const why = err instanceof Error ? err.message : String(err);
         if (this.failures.push(why) === maxAttempts || this.stopped)
-          this.trouble = `${why} Trying again first sets up what the step needs.`;
+          this.trouble = `${why} ${retryHint}`;
       }
     }
     this.running = false;
     if (this.app.memory.lesson !== this) return;
     if (this.trouble) this.showPresent();
     else this.turnTo(this.step);
+  }
+
+  /**
+   * Takes back the latest step, whose text and picture show faults that have ended.
+   * @override
+   * @param {string} why
+   */
+  async onLeaseLost(why) {
+    const hadFaults = this.running || this.faults.size > 0 || this.halted.size > 0;
+    this.stopped ||= hadFaults;
+    while (this.running) await sleep(20);
+    super.onLeaseLost(why);
+    if (!hadFaults || this.app.memory.lesson !== this) return;
+    if (!this.trouble) this.say = this.pauses.pop()?.say ?? this.say;
+    this.step = this.pauses.length;
+    this.broken = true;
+    this.trouble = `${why} ${retryHint}`;
+    this.showPresent();
   }
 
   /** Does what the main button offers: it starts the step, skips to its end, or goes on. */
@@ -278,12 +300,12 @@ export class Run extends Actor {
     this.showPresent();
   }
 
-  /** Undoes the lesson's faults. It first waits for a running step to stop, whose last faults may be on their way. */
+  /** Undoes the lesson's own faults. It first waits for a running step to stop, whose last faults may be on their way. */
   async close() {
     this.stopped = true;
-    if (!this.pauses.length && !this.broken) return;
     while (this.running) await sleep(20);
-    await this.restore();
+    if (this.real) await this.lease?.end();
+    else await this.restore();
   }
 }
 

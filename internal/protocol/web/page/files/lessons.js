@@ -4,6 +4,7 @@ import { LessonLegend } from "./legend.js";
 import { lessonAfter, lessons, linkOf } from "./lessonlist.js";
 import { Run } from "./lessonrun.js";
 import { Live } from "./live.js";
+import { focus, reveal } from "./refs.js";
 import { sceneAt } from "./scene.js";
 import { isSite } from "./site.js";
 import { chooseView } from "./views.js";
@@ -91,7 +92,7 @@ export function Lessons({ app }) {
     app.source.kind !== "live"
       ? "They run on a model inside this page."
       : app.source.faults
-        ? "Most of them inject real faults into this cluster, so do not run them while others depend on it."
+        ? "Most of them inject real faults into this cluster, so do not run them while others depend on it. The faults end when you leave the lesson or close this page."
         : "They run on a model inside this page. If the cluster was started with --enable-faults, they use the cluster itself.";
   return html`<p>These short lessons show how Raft keeps nodes in agreement while some of them fail. ${where}</p>
     <ol class="tour">${lessons.map(
@@ -101,15 +102,6 @@ export function Lessons({ app }) {
       <b>${l.title}</b><span>${l.about}</span></button></li>`,
     )}</ol>`;
 }
-
-/** Returns a ref that acts on an element when it first appears. @type {(act:(e:HTMLElement)=>void)=>(e:HTMLElement|null)=>void} */
-const once = (act) => (e) => {
-  if (!e || e.dataset.shown) return;
-  e.dataset.shown = "true";
-  queueMicrotask(() => act(e)); // when the frame is complete
-};
-const reveal = once((e) => e.scrollIntoView({ block: "nearest" }));
-const focus = once((e) => e.focus({ preventScroll: true }));
 
 /** Returns the text of the main button. @param {Run} run */
 function forwardLabel({ lesson, phase, step, trouble, preparing }) {
@@ -149,6 +141,8 @@ function Walk({ app, run }) {
       <small><a href=${linkOf(lesson)} title="The link to this lesson">Link</a> · step ${step + 1} of ${lesson.steps.length}</small></header>
     <div id="lesson-text" aria-live="polite">
       ${run.displaced && html`<small>Your cluster is too busy to follow single entries, so this lesson runs on a model.</small>`}
+      ${run.restartedAt === step && html`<small class="note">The lesson had to repeat its earlier steps, so the nodes may have other roles now.</small>`}
+      ${run.real && phase === "ready" && run.hasOtherFaults && html`<small class="note">This lesson first heals the cluster's faults, and starts all its nodes.</small>`}
       <p key=${say} ref=${reveal}>${say}</p>
       ${!pause && run.trouble && html`<p key="trouble" class="why" ref=${reveal}>${run.trouble}</p>`}
       ${pause && html`<p key=${step} class="proof" ref=${reveal}>${pause.claims.text}</p>`}
