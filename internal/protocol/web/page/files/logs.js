@@ -88,7 +88,7 @@ function cell({ state, reported, life }, column, e, parts) {
       : "";
   const unsynced =
     life === "up" && state.health === "slow_disk" && !note && index > (state.durable || 0); // on a fast disk it would only flicker
-  return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"}`}
+  return html`<i class=${`key ${hue(e.term)} ${done ? "done" : ""} ${note && "gap"} ${e.kind === "config" ? "config" : ""}`}
     title=${`Entry ${index}, term ${e.term}, ${done ? "committed" : "not committed here"}: ${textOf(e)}.${note}`}>
     <b>${e.term}</b><bdi><span>${verb}</span>${rest && html`<span>${` ${rest}`}</span>`}</bdi></i>${unsynced && html`<small class="unsynced">not on disk</small>`}`;
 }

@@ -4,6 +4,7 @@ import { open } from "./events.js";
 import { html } from "./html.js";
 import { Legend } from "./legend.js";
 import { File } from "./live.js";
+import { reveal } from "./refs.js";
 import { rules } from "./rulelist.js";
 import { isSite } from "./site.js";
 
@@ -16,6 +17,12 @@ const listLink = isSite ? "" : "#raft";
 
 /** @type {(rule:Rule, broken:boolean)=>string} */
 const linkTo = (rule, broken) => `#rule=${rule.id}${broken ? "" : "&sound"}`;
+
+/** @type {(app:App, at:number)=>void} */
+function pauseAt(app, at) {
+  app.player.paused = true;
+  app.seek(at);
+}
 
 export class RuleRecording extends File {
   /** @param {Rule} rule @param {Awaited<ReturnType<typeof open>>} read */
@@ -41,6 +48,29 @@ export class RuleRecording extends File {
   /** Returns the moment at which playback pauses next. @param {number} at */
   pauseAfter(at) {
     return this.captions.find((c) => c.at > at)?.at ?? this.edge();
+  }
+
+  /** The rule that comes after this one, if any. */
+  get following() {
+    return rules[rules.indexOf(this.rule) + 1];
+  }
+
+  /** Plays on to the next caption, or skips to it if it is playing. After the last one, opens the next recording. @param {App} app */
+  forward(app) {
+    const { player } = app;
+    if (this.stepAt(player.at) === this.captions.length - 1) location.hash = this.nextLink();
+    else if (!player.paused) pauseAt(app, this.pauseAfter(player.at));
+    else app.speed(player.speed === 1 ? speed : player.speed);
+  }
+
+  /** Shows the previous caption. @param {App} app */
+  back(app) {
+    pauseAt(app, (this.captions.findLast((c) => c.at < app.player.at) || this.captions[0]).at);
+  }
+
+  nextLink() {
+    if (this.broken) return linkTo(this.rule, false);
+    return this.following ? linkTo(this.following, true) : listLink;
   }
 
   /** Replaces the header's verdict on the cluster, which assumes a correct Raft. @type {(at:number)=>ReturnType<typeof import("./verdict.js").verdict>} */
@@ -88,22 +118,11 @@ export function RuleList() {
 /** @param {{app:App, source:RuleRecording}} p */
 export function RulePanel({ app, source }) {
   const { player } = app;
-  const { rule, captions, broken, bug } = source;
+  const { rule, captions, broken, bug, following } = source;
   const step = source.stepAt(player.at);
   const between = player.at > captions[step].at;
   const last = step === captions.length - 1;
-  const following = rules[rules.indexOf(rule) + 1];
-  const show = (/** @type {number} */ at) => {
-    player.paused = true;
-    app.seek(at);
-  };
-  const next = () => {
-    if (last)
-      location.hash = broken ? linkTo(rule, false) : following ? linkTo(following, true) : listLink;
-    else if (!player.paused) show(source.pauseAfter(player.at));
-    else app.speed(player.speed === 1 ? speed : player.speed);
-  };
-  const back = () => show((captions.findLast((c) => c.at < player.at) || captions[0]).at);
+  const story = between ? "Watch the ring and the logs…" : captions[step].text;
   const action = !last
     ? player.paused
       ? "Next"
@@ -118,9 +137,9 @@ export function RulePanel({ app, source }) {
       <small>${step + 1} of ${captions.length}</small></header>
     <h2>${rule.title}</h2>
     <p class="watch">${rule.about}</p>
-    <p class="story" aria-live="polite">${between ? "Watch the ring and the logs…" : captions[step].text}</p>
-    <div class="buttons"><button type="button" class="strong" onClick=${next}>${action}</button>
-      <button type="button" disabled=${step === 0 && !between} onClick=${back}>Back</button>
+    <div class="story" aria-live="polite"><p key=${story} ref=${reveal}>${story}</p></div>
+    <div class="buttons steps"><button type="button" class="strong" aria-keyshortcuts="ArrowRight" onClick=${() => source.forward(app)}>${action}</button>
+      <button type="button" disabled=${step === 0 && !between} aria-keyshortcuts="ArrowLeft" onClick=${() => source.back(app)}>Back</button>
       ${!(last && broken) && html`<a href=${linkTo(rule, !broken)}>${broken ? "With the rule" : "Without the rule"}</a>`}</div>
     <small>In the Raft paper: ${rule.section}. In the code: <code>${rule.function}</code> in <code>${rule.file}</code>.</small>
     ${
