@@ -2,6 +2,7 @@
 import { fault } from "./act.js";
 import { request } from "./corner.js";
 import { resumeAll } from "./disturb.js";
+import { RuleRecording } from "./rules.js";
 
 /** @typedef {import("./main.js").App} App */
 /**
@@ -32,13 +33,13 @@ export const keys = [
   {
     keys: ["ArrowLeft"],
     shown: ["←"],
-    does: "step back, in time or in a lesson",
+    does: "step back, in time, a lesson or a rule",
     run: (app) => step(app, -1),
   },
   {
     keys: ["ArrowRight"],
     shown: ["→"],
-    does: "step forward, in time or in a lesson; with Shift, always in time",
+    does: "step forward, in time, a lesson or a rule; with Shift, always in time",
     run: (app) => step(app, 1),
   },
   { keys: ["-"], shown: ["−"], does: "slower", run: (app) => app.player.slower(1) },
@@ -161,17 +162,20 @@ async function replication(app) {
   app.say("Press B to resume the other nodes, and watch them catch up.");
 }
 
-/** Steps through the open lesson, and reports whether the key is meant for that. @type {(app:App, e:KeyboardEvent)=>boolean} */
+/** Steps through the open lesson or rule, and reports whether the key is meant for that. @type {(app:App, e:KeyboardEvent)=>boolean} */
 function stepLesson(app, e) {
   const run = app.tab === "lessons" && app.memory.lesson;
+  const rule = app.source instanceof RuleRecording && app.source;
   const control = /** @type {HTMLElement} */ (e.target).closest?.(
     "button, a, input, summary, [role=button]",
   );
   const forward = e.key === "ArrowRight" || (e.key === "Enter" && !control);
-  if (!run || e.shiftKey || !(forward || e.key === "ArrowLeft")) return false;
+  if (!(run || rule) || e.shiftKey || !(forward || e.key === "ArrowLeft")) return false;
   e.preventDefault();
   if (e.repeat) return true; // a held key would inject one fault after another
-  if (forward) run.forward();
+  if (rule && forward) rule.forward(app);
+  else if (rule) rule.back(app);
+  else if (forward) run.forward();
   else run.turnTo(run.step - 1);
   return true;
 }
