@@ -4,7 +4,7 @@
 const storageKey = `drystone.token ${new URL("..", import.meta.url).pathname}`;
 
 /** Runs an action on sessionStorage, which a browser may forbid. @param {(storage:Storage)=>any} action */
-function withStorage(action) {
+export function withStorage(action) {
   try {
     return action(sessionStorage);
   } catch {
