@@ -194,7 +194,8 @@ func TestFoundJobActions(t *testing.T) {
 	reserve()
 	offers("reserved", "Give up")
 	act("Give up", "Give up the job")
-	offers("dead", "Retry,Delete,Free the name")
+	offers("dead", "Retry,Delete")
+	p.says("you can free the name here after you delete the job")
 	p.wait("bar of failed jobs", fmt.Sprintf(hasBar, "failed"))
 
 	const place = `JSON.stringify(document.querySelector(".state .danger").getBoundingClientRect())`

@@ -46,8 +46,8 @@ func TestQueueLimit(t *testing.T) {
 	p.says("Redis clients and pops ignore it.")
 
 	p.enter("[name=concurrency]", "2000000"+kb.Enter)
-	p.wait("the node's refusal",
-		`/concurrency/.test(document.querySelector(".limit-form [role=alert]")?.innerText)`)
+	p.wait("a refusal",
+		`/Jobs at once/.test(document.querySelector(".limit-form [role=alert]")?.innerText)`)
 	p.uncut("limit")
 	p.accessible("the form of a limit")
 
@@ -58,7 +58,9 @@ func TestQueueLimit(t *testing.T) {
 	p.says("The limit is 9 at once.")
 	p.limitFields("2,100,1500,1")
 	p.press(".limit-form", "Save limit")
-	p.queues(name + " limit 2 at once, 100 per 1,500 milliseconds 0 3 0 0 0")
+	p.says("Another client has set the limit to 9 at once.")
+	p.enter("[name=rate]", "100"+kb.Enter)
+	p.queues(name + " limit 2 at once, 100 per minute 0 3 0 0 0")
 	p.wait("focus on the button", `document.activeElement.innerText === "Change limit"`)
 
 	p.says("The limit is 2 at once and")
@@ -108,7 +110,9 @@ func TestDeletionWarnsOfLimit(t *testing.T) {
 		}
 	}
 	warns("delete-queue", "Delete queue", "5 at once and 30 per minute")
-	warns("delete-dead", "Delete dead jobs", "1 at once")
+	p.press(".detail", "Delete dead jobs")
+	isSilent("dead jobs, whose stack keeps its limit")
+	goBack()
 
 	p.view("data")
 	p.press(".choice", "Stacks 3")

@@ -1,9 +1,11 @@
 // The limit of a queue: its description, and the form that changes it.
 import { failure } from "./api.js";
+import { Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import { load, write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { refreshMs } from "./queuerows.js";
+import { readQueue, showWait } from "./queuewrite.js";
 import { isAtConcurrency } from "./rates.js";
 import { number, plural, timeSpan } from "./text.js";
 
@@ -19,6 +21,7 @@ import { number, plural, timeSpan } from "./text.js";
  * The state of the open form. It is kept outside the DOM, because a failed refresh replaces the
  * whole content of the card.
  * @typedef {Object} LimitDraft
+ * @property {Limit} base the limit that the user has seen, and that a save may replace
  * @property {string} concurrency
  * @property {string} rate
  * @property {string} period in units
@@ -41,6 +44,8 @@ const units = [
 ];
 
 const defaultPeriodMs = 60_000;
+const maxPeriodMs = 86_400_000;
+const maxJobs = 1_000_000; // at once, and per period
 const minCountdownMs = 5000; // between two deliveries; a faster countdown would only flicker
 
 /** Returns the longest unit of which a period is a whole number. @param {number} periodMs */
@@ -56,6 +61,15 @@ function formatBounds({ concurrency, rate, per_ms }) {
     bounds.push(`${number(rate)} per ${period}`);
   }
   return bounds;
+}
+
+/** Returns a sentence if two limits differ. @type {(before?:Limit, now?:Limit)=>string} */
+export function describeLimitChange(before = noLimit, now = noLimit) {
+  const [from, to] = [before, now].map((limit) => formatBounds(limit).join(" and "));
+  if (from === to) return "";
+  return to
+    ? `Another client has set the limit to ${to}.`
+    : "Another client has removed the limit.";
 }
 
 /**
@@ -110,16 +124,20 @@ export const loadStack = (app, name) =>
 const draftOf = (app, { name }) =>
   app.memory.stack?.name === name ? app.memory.stack.limitDraft : undefined;
 
-/** @type {(app:App, limit?:Limit)=>void} */
-function openForm(app, { concurrency, rate, per_ms } = noLimit) {
+/** Returns the fields of the form for the rate of a limit. @param {Limit} limit */
+function rateFields({ rate, per_ms }) {
   const periodMs = per_ms || defaultPeriodMs;
   const unit = unitOf(periodMs);
+  return { rate: String(rate || ""), period: String(periodMs / unit.ms), unitMs: String(unit.ms) };
+}
+
+/** @type {(app:App, limit?:Limit)=>void} */
+function openForm(app, limit = noLimit) {
   /** @type {LimitDraft} */
   const draft = {
-    concurrency: String(concurrency || ""),
-    rate: String(rate || ""),
-    period: String(periodMs / unit.ms),
-    unitMs: String(unit.ms),
+    base: limit,
+    concurrency: String(limit.concurrency || ""),
+    ...rateFields(limit),
     error: "",
     isSaving: false,
     needsFocus: true,
@@ -142,6 +160,43 @@ function limitOf(draft) {
   return { concurrency: Number(draft.concurrency), rate, per_ms: rate > 0 ? periodMs : 0 };
 }
 
+/** Bases a draft on a newer limit. The bounds that the user has edited stay. @type {(draft:LimitDraft, limit:Limit)=>void} */
+function rebase(draft, limit) {
+  const { base } = draft;
+  const { concurrency, rate, per_ms } = limitOf(draft);
+  if (concurrency === base.concurrency) draft.concurrency = String(limit.concurrency || "");
+  if (rate === base.rate && per_ms === base.per_ms) Object.assign(draft, rateFields(limit));
+  draft.base = limit;
+}
+
+/** Returns why the store would refuse a limit, in the words of the form, or "". @param {Limit} limit */
+function checkLimit({ concurrency, rate, per_ms }) {
+  if (concurrency > maxJobs) return `“Jobs at once” can be at most ${number(maxJobs)}.`;
+  if (rate > maxJobs) return `“Jobs per period” can be at most ${number(maxJobs)}.`;
+  if (per_ms > maxPeriodMs) return "The period can be at most one day. Choose a shorter period.";
+  return "";
+}
+
+/**
+ * Replaces a queue's limit, unless that has changed since the user has seen it. The store has no
+ * condition on a limit, so this reads it right before the write. It returns the error, or "".
+ * @type {(app:App, name:string, draft:LimitDraft, limit:Limit)=>Promise<string>}
+ */
+async function replaceLimit(app, name, draft, limit) {
+  try {
+    const current = (await readQueue(app, name))?.limit || noLimit;
+    const change = describeLimitChange(draft.base, current);
+    if (change) {
+      rebase(draft, current);
+      return `Nothing was changed. ${change} The form now has that, with your own edits. Check it, and try again.`;
+    }
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    return `Nothing was changed. ${error.message}`;
+  }
+  return failure(await write(app, "POST", pathOf("stacks", name, "/limit"), limit));
+}
+
 /** The button that opens and closes the form. @param {{app:App, row:Queue}} p */
 export function LimitButton({ app, row }) {
   const isOpen = Boolean(draftOf(app, row));
@@ -159,9 +214,10 @@ export function LimitForm({ app, row }) {
     draft.isSaving = true;
     draft.error = "";
     app.draw();
-    const reply = await write(app, "POST", pathOf("stacks", row.name, "/limit"), limit);
+    draft.error =
+      checkLimit(limit) || (await showWait(app, replaceLimit(app, row.name, draft, limit)));
     draft.isSaving = false;
-    draft.error = failure(reply);
+    app.draw();
     const isOpen = draftOf(app, row) === draft; // the user may have left the form meanwhile
     if (draft.error && isOpen) return;
     if (isOpen) closeForm(app);

@@ -1,0 +1,145 @@
+// The actions on a whole queue: pause, resume and delete.
+import { failure } from "./api.js";
+import { conflict, Refusal } from "./confirm.js";
+import { html } from "./html.js";
+import { write } from "./listing.js";
+import { pathOf } from "./names.js";
+import { describeLimitChange, LimitButton, LimitWarning } from "./queuelimit.js";
+import { hasLimits, hasUniqueJobs } from "./queuerows.js";
+import { ArrivalConsent, readQueue, runAction, showWait, stackField } from "./queuewrite.js";
+import { number, plural, shown } from "./text.js";
+
+/** @typedef {import("./main.js").App} App */
+/** @typedef {import("./queuerows.js").Queue} Queue */
+
+/** These keep their place on every tab. @param {{app:App, row:Queue, close:()=>void}} p */
+export function QueueActions({ app, row, close }) {
+  const { name, paused } = row;
+  return html`<div class="buttons">
+    ${
+      paused !== undefined &&
+      html`<button type="button" class=${paused ? "strong" : ""}
+      onClick=${() => (paused ? resume : pause)(app, name)}>${paused ? "Resume" : "Pause"}</button>`
+    }
+    ${hasLimits(app) && html`<${LimitButton} app=${app} row=${row} />`}
+    <button type="button" class="danger"
+      onClick=${() => deleteQueue(app, name, close)}>Delete queue</button></div>`;
+}
+
+/** @type {(app:App, name:string)=>Promise<Queue>} */
+async function readExisting(app, name) {
+  const row = await readQueue(app, name);
+  if (!row) throw new Refusal("The queue does not exist any more.");
+  return row;
+}
+
+/** @type {(app:App, name:string)=>Promise<void>} */
+const pause = (app, name) =>
+  runAction(app, {
+    title: "Pause the queue",
+    read: async () => {
+      const row = await readExisting(app, name);
+      if (row.paused) throw new Refusal("Another client has paused the queue already.");
+      return row;
+    },
+    describe: () => html`Workers that reserve from ${shown(name)} will get no jobs until you resume
+      ${" "}it. Pushes, pops and running jobs go on, so Redis clients such as Celery and BullMQ still
+      ${" "}take jobs.`,
+    compare: () => "",
+    send: async () =>
+      failure(await write(app, "POST", pathOf("stacks", name, "/pause"))) ||
+      "The queue is paused, but not for Redis clients.",
+  });
+
+/** @type {(app:App, name:string)=>Promise<void>} */
+async function resume(app, name) {
+  const reply = await showWait(app, write(app, "POST", pathOf("stacks", name, "/resume")));
+  app.say(failure(reply) || "The queue is resumed.");
+}
+
+/** Returns the number of jobs that a deletion destroys. @param {Queue} row */
+const countJobs = ({ waiting, reserved = 0, delayed = 0 }) => waiting + reserved + delayed;
+
+/**
+ * Returns how many jobs have arrived between two rows, at least. The finished jobs count too, since
+ * new jobs may have taken their place.
+ * @type {(before:Queue, now:Queue)=>number}
+ */
+function countArrivals(before, now) {
+  if (countJobs(now) === 0) return 0;
+  const done = (now.done || 0) - (before.done || 0);
+  if (done < 0) return countJobs(now); // the queue was deleted and created again
+  const died = Math.max(0, (now.dead || 0) - (before.dead || 0));
+  return Math.max(0, countJobs(now) - countJobs(before) + done + died);
+}
+
+/** @type {(app:App, row:Queue)=>any} */
+function describeDeletion(app, row) {
+  const { name, waiting, reserved = 0, delayed = 0, dead, kept, paused } = row;
+  const lost =
+    `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ` +
+    plural(delayed, "delayed job");
+  // An older cluster does not count kept names.
+  const names = kept === undefined ? "any kept names" : plural(kept, "kept name");
+  return html`${lost} of ${shown(name)} will be gone for good.
+    ${dead ? " Its dead jobs stay." : ""}
+    ${
+      kept !== 0 &&
+      hasUniqueJobs(app) &&
+      html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`
+    }
+    ${
+      paused &&
+      html`<b class="lost-limit">This also ends the pause, so workers will take new jobs at once.</b>`
+    }
+    <${LimitWarning} limit=${row.limit} />`;
+}
+
+/** @type {(app:App, name:string, close:()=>void)=>Promise<void>} */
+function deleteQueue(app, name, close) {
+  const href = location.href;
+  const arrivals = new ArrivalConsent();
+  /** @type {(before:Queue, now:Queue)=>string} */
+  const compare = (before, now) => {
+    const jobs = arrivals.isGiven ? 0 : countArrivals(before, now);
+    const names = arrivals.isGiven ? 0 : (now.kept || 0) - (before.kept || 0);
+    arrivals.isOffered ||= jobs > 0 || names > 0;
+    const changes = [
+      jobs > 0 && `The queue has received ${plural(jobs, "new job")}.`,
+      names > 0 && `The number of kept names has risen to ${number(now.kept || 0)}.`,
+      now.paused && !before.paused && "Another client has paused the queue.",
+      now.limit && describeLimitChange(before.limit, now.limit),
+    ];
+    return changes.filter(Boolean).join(" ");
+  };
+  /** @type {(before:Queue, now:Queue)=>Promise<string|typeof conflict>} */
+  const send = async (before, now) => {
+    const stack = stackField(name);
+    const then = ["describe", "delete"].map((step) => ({ do: step, ...stack }));
+    const sameSize = { ...stack, size: now.waiting - (now.parked || 0) };
+    let reply = await write(app, "POST", "v1/txn", { if: [sameSize], then });
+    if (!failure(reply) && !reply.body.succeeded) {
+      // The store can test only for an equal size, which busy workers may never leave it.
+      if (compare(before, await readExisting(app, name))) return conflict;
+      reply = await write(app, "POST", "v1/txn", { then });
+    }
+    if (reply.body.code === "no_such_stack") throw new Refusal("The queue is deleted already.");
+    if (failure(reply)) return failure(reply);
+    if (location.href === href) close();
+    const { size, parked = 0, reserved = 0, delayed = 0 } = reply.body.results[0];
+    return `Deleted the queue with ${plural(size + parked + reserved + delayed, "job")}.`;
+  };
+  return runAction(app, {
+    title: "Delete the queue",
+    read: () => readExisting(app, name),
+    describe: (row) => [
+      describeDeletion(app, row),
+      arrivals.isOffered &&
+        html`<span class="group-note">The next push will create the queue again, so stop its
+          ${" "}producers if it should stay deleted.</span>`,
+      arrivals.checkbox("Also delete the jobs and kept names that arrive until the deletion"),
+    ],
+    compare,
+    send,
+  });
+}
