@@ -5,6 +5,8 @@ import { Live } from "./live.js";
 import { encodeName, nameOf } from "./names.js";
 import { printable, shown } from "./text.js";
 
+export { Detail } from "./detail.js";
+
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./api.js").Reply} Reply */
 
@@ -134,14 +136,4 @@ export function Search({ app, pages }) {
     search(e.target.elements[0].value);
   }}>
     <input type="search" dir="auto" aria-label="Search by prefix" placeholder="Search by prefix" maxlength="512" defaultValue=${pages.prefix} onInput=${typed} /></form>`;
-}
-
-/** The card about one name. On a phone it takes the place of the list. @param {{app:App, title:any, close:()=>void, children:any}} p */
-export function Detail({ app, title, close, children }) {
-  return html`<section class="card detail">
-    <button type="button" class="plain close" aria-label="Close" onClick=${() => {
-      close();
-      app.draw();
-    }}>✕</button>
-    <h2>${title}</h2>${children}</section>`;
 }
