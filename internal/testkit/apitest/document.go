@@ -263,6 +263,10 @@ func (d *Document) checkRequest(o *Operation, r *http.Request, body []byte) erro
 		}
 		for _, v := range values {
 			err := d.Validate(at+"/schema", words.Keyword(v)) // any letter case will do
+			isBoolean := v == "true" || v == "false"
+			if isBoolean && d.Validate(at+"/schema", v == "true") == nil {
+				continue
+			}
 			if err != nil && d.Validate(at+"/schema", json.Number(words.Keyword(v))) != nil {
 				return fmt.Errorf("the parameter %s: %w", name, err)
 			}
