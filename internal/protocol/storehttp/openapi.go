@@ -24,6 +24,8 @@ var (
 	exportDocument []byte
 	//go:embed queuehistory.json
 	historyDocument []byte
+	//go:embed queueoverview.json
+	overviewDocument []byte
 )
 
 // OpenAPI returns the store's part of /openapi.json, for web.API.Describe.
@@ -34,7 +36,7 @@ func OpenAPI() []byte {
 	}
 	describeImport(&generated)
 	return openapi.Merge(stacksDocument, keysDocument, txnDocument, watchDocument, exportDocument,
-		historyDocument, generated.JSON())
+		historyDocument, overviewDocument, generated.JSON())
 }
 
 // signature derives an operation's parameters, body and responses from its declaration.

@@ -27,6 +27,7 @@ func Routes(a *web.API) {
 	}
 	addWatch(a)
 	addHistory(a)
+	addOverview(a)
 	addPlainTextRoutes(a)
 	a.Handle(exportOperation.Route, exportOperation, serveExport)
 	addImport(a)

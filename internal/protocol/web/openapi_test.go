@@ -77,6 +77,7 @@ var samples = map[string][]string{
 	"backup":                 {"GET /v1/backup"},
 	"export":                 {"GET /v1/export", "GET /v1/export?prefix=f&type=key&db=0"},
 	"history":                {"GET /v1/stacks/full/history", "GET /v1/stacks/full/history?db=1"},
+	"queueOverview":          {"GET /v1/queue-overview", "GET /v1/queue-overview?order=none"},
 	"drystone.backup":        {"GET /v1/drystone.backup"},
 	"livez":                  {"GET /livez"},
 	"readyz":                 {"GET /readyz"},
@@ -116,7 +117,7 @@ type day struct {
 	only    string // the one that can; "": all others do
 }
 
-const reads = "queues dead job groups history " +
+const reads = "queues queueOverview dead job groups history " +
 	"listStacks describeStack top size items listKeys getKey getDecision watch " +
 	"leases delayed listDecisions browse listObjects readObject export checkImport " +
 	"listMembers lookUpRequest lookUpRequestInSession showSettings backup drystone.backup"

@@ -27,6 +27,7 @@ var promisedRoles = []struct {
 	{`GET /(livez|readyz|openapi.json|errors.*|page/.*|)`, operation.Anyone},
 	{`GET /(metrics|v1/status.*|v1/members|v1/settings)`, operation.Monitor},
 	{`GET /v1/(watch|export|objects.*|stacks/.*/history)|POST /s(Top|Size|Id)`, operation.Reader},
+	{`GET /v1/queue-overview`, operation.Reader},
 	{`\w+ /v1/(sessions|requests|objects|import).*|POST /s(Create|Push|Pop)`, operation.Writer},
 	{`GET /v1/(drystone\.)?backup`, operation.BackupAgent},
 	{`\w+ /v1/(members|leader|settings|events|faults).*`, operation.Admin},
