@@ -3,8 +3,8 @@
 // The store lists queues only by name, so a sorted page needs a scan of all of them. The scan reads
 // the node's own state, and causes no log entry. Three bounds keep it from delaying writes. Each
 // read covers only 250 queues, so the node applies entries between two reads. A node runs one scan
-// at a time, however many clients ask. A scan ends after [MaxQueues] queues. The result is thus not
-// a snapshot of one moment.
+// at a time, and for at most half of the time, however many clients ask. A scan ends after
+// [MaxQueues] queues. The result is thus not a snapshot of one moment.
 //
 // The store does not record when a job was last done. A queue therefore counts as stuck if its jobs
 // have waited long and no recent lease exists. The same holds for an instant in a healthy backlog,
@@ -13,5 +13,5 @@
 //
 // # Goroutines
 //
-// The package starts none. [Scanner.Scan] runs on the goroutine of the request.
+// [Scanner.Scan] runs on the goroutine of the request. A timer then admits the next scan.
 package overview

@@ -56,7 +56,7 @@ type Result struct {
 // Scanner scans the queues of one node. It is safe for concurrent use.
 type Scanner struct {
 	node Node
-	slot chan struct{} // full while a scan reads pages
+	slot chan struct{} // full while a scan reads pages, and for as long again
 }
 
 // NewScanner returns a scanner. A node should have only one.
@@ -89,10 +89,14 @@ func (s *Scanner) Scan(r Request) (Result, api.Code) {
 func (s *scan) readPages(slot chan struct{}) api.Code {
 	select {
 	case slot <- struct{}{}:
-		defer func() { <-slot }()
 	case <-time.After(time.Until(s.Deadline)):
 		return api.CodeOverload
 	}
+	// After a scan of 20 ms, the slot stays full for another 20 ms. So even clients that poll without
+	// a pause leave half of the time to writes.
+	start := time.Now()
+	defer func() { time.AfterFunc(time.Since(start), func() { <-slot }) }()
+
 	list := native.ListQueues{ListStacks: native.ListStacks{Prefix: s.Prefix, Limit: queuesPerRead}}
 	for {
 		read := s.query(native.EncodeInspectionQuery(list))
