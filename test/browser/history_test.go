@@ -61,7 +61,7 @@ func (p *tab) hover(share float64) {
 	p.do(chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, at[0], at[1]))
 }
 
-// The charts and the badge of an open queue reach back to before the page was opened. A gap breaks
+// The charts and the warning of an open queue reach back to before the page was opened. A gap breaks
 // the line, and the jobs that were done in it make no bar.
 func TestHistoryOfOpenQueue(t *testing.T) {
 	t.Parallel()
@@ -88,8 +88,8 @@ func TestHistoryOfOpenQueue(t *testing.T) {
 	p.holds("axis on the browser's clock", `[-3000, 3000].some((error) =>
 		document.querySelector(".axis span").innerText ===
 		new Date(served - 3000e3 + error).toTimeString().slice(0, 5))`)
-	p.wait("stall since the gap", `/none done for 2[012]\u00a0min/.test(
-		document.querySelector(".overview .badge")?.innerText)`)
+	p.wait("stall since the gap", `/none was done for at least 2[012]\u00a0min/.test(
+		document.querySelector(".detail .warning")?.innerText)`)
 
 	p.hover(0.001)
 	p.charts(`^Waiting: 900,\d\d:\d\d:\d\d,Done: 4 in 30\u00a0s,[\d:]+,Failed: 0 in 30\u00a0s,`)
@@ -129,8 +129,8 @@ func TestHistoryAfterPauseAndSwipe(t *testing.T) {
 	p := open(t, url+"#queues", 1400, 800)
 	p.serveHistory(`Array.from({ length: 80 }, (_, i) => [1200 - 15 * i, 7, 5, 0, i < 58])`)
 	p.press(".list", "mail")
-	p.wait("stall since the resume", `/none done for [5-9]\u00a0min/.test(
-		document.querySelector(".overview .badge")?.innerText)`)
+	p.wait("stall since the resume", `/none was done for at least [5-9]\u00a0min/.test(
+		document.querySelector(".detail .warning")?.innerText)`)
 
 	// A slow rate excuses the wait of a healthy queue, but not of one whose jobs all fail.
 	p.run(`import("./page/rates.js").then(({ prependHistory, ratesOf, sampleRates }) => {

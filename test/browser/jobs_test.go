@@ -233,9 +233,10 @@ func TestFoundJobActions(t *testing.T) {
 		t.Error("the name is still taken")
 	}
 	p.press(".detail", "✕")
+	p.press("thead", "queue")
 	p.wait("count of kept names", `!document.querySelector(".detail") &&
 		document.querySelector(".overview tbody tr:last-child").cells[8].innerText === "1"`)
-	p.wait("badges", `/^abandoned\s+none done for [^,]+,idle\s+no worker yet,mail/.test(
+	p.wait("badges", `/^abandoned\s+stuck,idle\s+no worker yet,mail/.test(
 		[...document.querySelectorAll(".overview .name")].map((e) => e.innerText))`)
 	if *thorough {
 		p.everyLook("a stalled queue")

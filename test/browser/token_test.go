@@ -67,7 +67,7 @@ func TestToken(t *testing.T) {
 	pushInvoices(t, store, "bank/jobs", 1)
 	p.failJob("shop/jobs", "out of stock")
 	p.view("queues")
-	p.queues("shop/drystone-demo 0 1 0 0 0", "shop/jobs 0 1 0 0 1")
+	p.queues("shop/jobs 0 1 0 0 1", "shop/drystone-demo 0 1 0 0 0")
 	p.press(".list", "shop/jobs")
 	p.press(".detail", "Dead 1")
 	p.says("out of stock")
