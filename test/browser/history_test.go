@@ -61,8 +61,8 @@ func (p *tab) hover(share float64) {
 	p.do(chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, at[0], at[1]))
 }
 
-// The charts and the warning of an open queue reach back to before the page was opened. A gap breaks
-// the line, and the jobs that were done in it make no bar.
+// The charts and the warning of an open queue reach back to before the page was opened. A gap
+// breaks the line, and the jobs that were done in it make no bar.
 func TestHistoryOfOpenQueue(t *testing.T) {
 	t.Parallel()
 	url := cluster(t, 1)
