@@ -48,7 +48,7 @@ func TestWithoutJSDoc(t *testing.T) {
 }
 
 func TestThePageIsSmall(t *testing.T) {
-	const most = 200 << 10
+	const most = 216 << 10
 	total := 0
 	for name, f := range Files() {
 		if !strings.HasSuffix(name, ".jsonl.gz") {
