@@ -16,6 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/statuscmd"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/gateway/clusterview"
 	"github.com/drystone-store/drystone/internal/node/transport"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -131,7 +132,8 @@ func (r *recoveryPlan) instructions() string {
 	if len(voters) > 0 && up+len(down) < needed {
 		return fmt.Sprintf("Node %d cannot be replaced: that needs %d of the %d voters, and too few "+
 			"have their data.\nKeep all data directories, this one too. To rebuild the cluster from the "+
-			"best of them, %s", r.id, needed, len(voters), statuscmd.RecoverSteps()) + r.formatStaleRead()
+			"best of them, %s", r.id, needed, len(voters), clusterview.RecoverSteps(cli.Program())) +
+			r.formatStaleRead()
 	}
 	// Count the voters here, because a leader may not have noticed yet that it lost its quorum.
 	if up >= needed && r.view.Leader != 0 {
@@ -147,7 +149,7 @@ func (r *recoveryPlan) instructions() string {
 			"elected."
 	}
 	return "The other nodes have the data. " + condition + "\n" + steps + "\n" +
-		statuscmd.LostDataHint + r.formatStaleRead()
+		clusterview.LostDataHint + r.formatStaleRead()
 }
 
 // countVoters returns the voters as the other nodes report them. up and down cover the voters

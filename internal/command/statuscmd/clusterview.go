@@ -3,65 +3,29 @@ package statuscmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway/clusterview"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// ClusterView is the state of the cluster, merged from the statuses of its nodes.
+// ClusterView is the state of the cluster as this command has observed it.
 type ClusterView struct {
-	Verdict string     `json:"verdict"` // ok, degraded, no_leader, bootstrapping, diverged
-	Reason  string     `json:"reason"`
-	Next    string     `json:"next,omitempty"` // advice
-	Cluster string     `json:"cluster_id"`
-	Leader  uint64     `json:"leader_id"`
-	Term    uint64     `json:"term"`
-	Nodes   []NodeView `json:"nodes"`
-
-	Expected []uint64 `json:"expected,omitempty"` // nodes that have yet to join
-	Warnings []string `json:"warnings,omitempty"` // besides those in each node's status
-
-	missing           int  // the number of voters that a majority still needs
-	lacksAvailability bool // the leader's verdict on some voter has not arrived
-	expectedUnknown   bool // Expected could not be fetched
+	clusterview.View
 
 	pace *httpclient.Pace // at which the nodes have answered; may be nil
 }
 
 // NodeView is the state of one node in a ClusterView.
-type NodeView struct {
-	ID      uint64      `json:"id"` // 0 if no node lists this address
-	Name    string      `json:"name,omitempty"`
-	HTTP    string      `json:"http"`
-	Answers bool        `json:"answers"`
-	Voter   bool        `json:"voter"`
-	Learner bool        `json:"learner"`         // a member without a vote
-	Lag     *uint64     `json:"lag,omitempty"`   // entries behind, according to the leader
-	Error   string      `json:"error,omitempty"` // why the node is unreachable
-	Status  *api.Status `json:"status,omitempty"`
-
-	// Reported is true for a node that did not answer, but that other nodes report as responding.
-	Reported bool `json:"reported,omitempty"`
-	// NonVoter is true for a learner that only an operator promotes.
-	NonVoter bool `json:"non_voter,omitempty"`
-	// Unknown is true for a node that did not answer, if nothing shows that it is down.
-	Unknown bool `json:"unknown,omitempty"`
-	// Availability is "" unless the node is a voter, and the cluster has a leader.
-	Availability api.Availability `json:"availability,omitempty"`
-
-	rejects   bool // the node is running, but TLS or the token keeps this command out
-	wrongPort bool // a server listens at the address, but does not respond as an HTTP port of a node
-}
-
-// isDown reports whether the node is unreachable both for this command and for the other nodes.
-func (v *NodeView) isDown() bool { return v.Status == nil && !v.Reported && !v.Unknown }
+type NodeView = clusterview.Node
 
 // baseURL returns the URL at which the node was asked.
-func (v *NodeView) baseURL() string { return MemberURL(v.HTTP, "http") }
+func baseURL(v *NodeView) string { return MemberURL(v.HTTP, "http") }
 
 // observe fetches the status of each endpoint, and of every member that those statuses list.
 func observe(ctx context.Context, g *cli.Globals) *ClusterView {
@@ -102,7 +66,7 @@ func observeFrom(
 			views = append(views, v)
 			each.Go(func() {
 				*v = fetchNode(ctx, url, c)
-				members := v.memberURLs()
+				members := memberURLs(v)
 				for i := range members {
 					if tlsOnly {
 						members[i] = MemberURL(members[i], "https")
@@ -131,10 +95,10 @@ func ObservePeers(
 	ctx context.Context, urls []string, c httpclient.Credentials, ownURL string,
 ) *ClusterView {
 	view := observeFrom(ctx, urls, c, ownURL)
-	if !view.anyReachable() {
+	if !view.AnyReachable() {
 		return nil
 	}
-	view.judge()
+	view.Judge()
 	return view
 }
 
@@ -143,8 +107,9 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) NodeVi
 	s, err := httpclient.Status(ctx, url, c)
 	if err != nil {
 		v.Error = httpclient.FormatError(err)
-		v.rejects = httpclient.IsRejection(err)
-		v.wrongPort = httpclient.MayBeWrongPort(err)
+		v.Rejects = httpclient.IsRejection(err)
+		v.RejectsToken = errors.Is(err, httpclient.ErrUnauthenticated)
+		v.WrongPort = httpclient.MayBeWrongPort(err)
 		if proxy, _ := cli.DescribeProxy([]string{url}); proxy != "" {
 			v.Error += "; " + proxy
 		}
@@ -157,8 +122,8 @@ func fetchNode(ctx context.Context, url string, c httpclient.Credentials) NodeVi
 	return v
 }
 
-// url returns the URL of a member that this node lists.
-func (v *NodeView) url(m api.MemberStatus) string {
+// listedURL returns the URL of a member that a node lists.
+func listedURL(v *NodeView, m api.MemberStatus) string {
 	scheme, _, ok := strings.Cut(v.HTTP, "://")
 	if !ok {
 		scheme = "http"
@@ -166,14 +131,14 @@ func (v *NodeView) url(m api.MemberStatus) string {
 	return MemberURL(m.HTTP, scheme)
 }
 
-// memberURLs returns the URLs of the members that this node lists.
-func (v *NodeView) memberURLs() (urls []string) {
+// memberURLs returns the URLs of the members that a node lists.
+func memberURLs(v *NodeView) (urls []string) {
 	if v.Status == nil {
 		return nil
 	}
 	for _, m := range v.Status.Members {
 		if m.HTTP != "" {
-			urls = append(urls, v.url(m))
+			urls = append(urls, listedURL(v, m))
 		}
 	}
 	return urls
@@ -190,7 +155,7 @@ func (o *ClusterView) add(v NodeView) {
 	o.Nodes = append(o.Nodes, v)
 }
 
-// mergeMembership marks each node as a voter or learner, according to bestStatus. It identifies
+// mergeMembership marks each node as a voter or learner, according to BestStatus. It identifies
 // unreachable nodes by the addresses that other nodes list, and adds the members that were not
 // contacted at all.
 func (o *ClusterView) mergeMembership() {
@@ -203,51 +168,17 @@ func (o *ClusterView) mergeMembership() {
 				n := &o.Nodes[i]
 				// A node that answers without an ID stands for the member whose name it asks for.
 				unknown := n.ID == 0 && (!n.Answers || n.Name == m.Name)
-				if unknown && m.HTTP != "" && n.HTTP == strings.TrimPrefix(source.url(m), "http://") {
+				address := strings.TrimPrefix(listedURL(&source, m), "http://")
+				if unknown && m.HTTP != "" && n.HTTP == address {
 					n.ID = m.ID
 				}
 			}
 		}
 	}
 	o.dropDuplicates()
-	if best := o.bestStatus(); best != nil {
-		for _, m := range best.Members {
-			at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.ID == m.ID })
-			if at < 0 {
-				at = len(o.Nodes)
-				o.Nodes = append(o.Nodes, NodeView{ID: m.ID, HTTP: m.HTTP, Error: notAsked})
-			}
-			n := &o.Nodes[at]
-			n.Name = m.Name
-			n.Voter = m.Voter
-			n.Learner = !m.Voter
-			n.Lag = m.Lag
-			n.NonVoter = m.NonVoter
-		}
-	}
+	o.ApplyMembership()
 	// Once the membership is known, drop unreachable endpoints that belong to no member.
-	if o.anyReachable() {
+	if o.AnyReachable() {
 		o.Nodes = slices.DeleteFunc(o.Nodes, func(n NodeView) bool { return n.ID == 0 && !n.Answers })
 	}
-}
-
-// bestStatus returns the most up-to-date status: that of the leader with the highest term, or else
-// of the node with the highest applied index. Other nodes may have a stale member list.
-func (o *ClusterView) bestStatus() (best *api.Status) {
-	rank := func(s *api.Status) []uint64 {
-		if s.Role == "leader" {
-			return []uint64{1, s.Term, s.Applied}
-		}
-		return []uint64{0, s.Applied, s.Term}
-	}
-	for _, n := range o.Nodes {
-		if n.Status != nil && (best == nil || slices.Compare(rank(n.Status), rank(best)) > 0) {
-			best = n.Status
-		}
-	}
-	return best
-}
-
-func (o *ClusterView) anyReachable() bool {
-	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.Answers })
 }

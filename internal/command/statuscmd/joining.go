@@ -2,11 +2,9 @@ package statuscmd
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
@@ -17,7 +15,7 @@ import (
 func (o *ClusterView) fetchMembers(ctx context.Context, g *cli.Globals, read client.ReadOptions) (
 	client.Members, error,
 ) {
-	best := o.bestStatus()
+	best := o.BestStatus()
 	at := slices.IndexFunc(o.Nodes, func(n NodeView) bool { return n.Status == best })
 	credentials, err := g.Credentials()
 	if err != nil {
@@ -37,7 +35,7 @@ func (o *ClusterView) fetchMembers(ctx context.Context, g *cli.Globals, read cli
 // fetchExpected sets o.Expected to the nodes that have yet to join.
 func (o *ClusterView) fetchExpected(ctx context.Context, g *cli.Globals) {
 	m, err := o.fetchMembers(ctx, g, client.ReadOptions{Stale: true})
-	o.Expected, o.expectedUnknown = m.Invited, err != nil
+	o.Expected, o.ExpectedUnknown = m.Invited, err != nil
 	for _, member := range m.Members { // a node may have joined since the statuses were fetched
 		if !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
 			return n.ID == member.ID && (n.Voter || n.Learner)
@@ -45,17 +43,4 @@ func (o *ClusterView) fetchExpected(ctx context.Context, g *cli.Globals) {
 			o.Expected = append(o.Expected, member.ID)
 		}
 	}
-}
-
-// adviseExpected returns the advice for nodes that have yet to join, or "" if there are none.
-func (o *ClusterView) adviseExpected(command string) string {
-	switch {
-	case o.expectedUnknown:
-		return "The list of nodes that are waiting to join could not be read. Run this command again."
-	case len(o.Expected) == 0:
-		return ""
-	}
-	return fmt.Sprintf("Start %s with an empty data directory, if you have not already; joining "+
-		"takes a moment. To cancel the join, run `%s member remove %d`.",
-		words.Nodes(o.Expected), command, o.Expected[0])
 }

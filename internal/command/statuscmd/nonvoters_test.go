@@ -22,12 +22,12 @@ func TestProblemsOfANonVoterOnlyWarn(t *testing.T) {
 	} {
 		leader := upVoter(1, "leader", api.HealthOK, 9, "aa")
 		leader.Status.Application = api.Application{State: 1, Program: 2}
-		o := &ClusterView{Nodes: []NodeView{leader, {ID: 4, Learner: true, NonVoter: true, Status: s}}}
-		o.judge()
-		o.Warnings = o.compareNodes()
+		o := viewOf(leader, NodeView{ID: 4, Learner: true, NonVoter: true, Status: s})
+		o.Judge()
+		o.Warnings = o.CompareNodes()
 		var text strings.Builder
 		o.print(&text)
-		if !o.fullyHealthy() || !strings.Contains(text.String(), want) {
+		if !o.FullyHealthy() || !strings.Contains(text.String(), want) {
 			t.Errorf("the check fails, or there is no %q, in\n%s", want, &text)
 		}
 	}

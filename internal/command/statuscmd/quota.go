@@ -16,7 +16,7 @@ const logProgram = "log"
 // formatData returns the line of `status` about the size of the data and its quota, or "" if the
 // nodes report neither.
 func (o *ClusterView) formatData() string {
-	s := o.bestStatus()
+	s := o.BestStatus()
 	switch {
 	case s == nil || s.Health == api.HealthBootstrapping:
 		return ""
@@ -50,29 +50,4 @@ func QuotaWarning(ctx context.Context, g *cli.Globals, quota uint64) string {
 	return fmt.Sprintf("warning: that is more than %s of the memory of node %d (%s), which "+
 		"may be full before the data reaches the quota. Set at most %s, or add memory\n", share.Name,
 		smallest.NodeID, words.Size(smallest.MemoryBytes), words.Size(share.Of(smallest.MemoryBytes)))
-}
-
-// adviseMemory returns the advice for voters whose health is memory_full. command is the start of a
-// suggested command line: the part before the subcommand.
-func (o *ClusterView) adviseMemory(command string) (steps []string) {
-	var fullHeaps []uint64
-	atQuota := false
-	for _, n := range o.Nodes {
-		switch s := n.Status; {
-		case !n.Voter || s == nil || s.Health != api.HealthMemoryFull:
-		case s.Settings.AtQuota(s.DataBytes):
-			atQuota = true
-		default:
-			fullHeaps = append(fullHeaps, n.ID)
-		}
-	}
-	if atQuota {
-		steps = append(steps, "Remove data; writes resume automatically. If every node has enough "+
-			"memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
-	}
-	if len(fullHeaps) > 0 {
-		steps = append(steps, "Remove data, or restart "+words.Nodes(fullHeaps)+" with more memory; "+
-			"writes resume automatically.")
-	}
-	return steps
 }

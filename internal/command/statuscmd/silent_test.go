@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/gateway/clusterview"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -33,8 +34,10 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 		otherCA = "; the peer at p:2 has a TLS certificate of an unknown CA; the peer at p:3 has too"
 		damaged = "the data directory is damaged: file x"
 	)
-	unasked := func(id uint64) NodeView { return NodeView{ID: id, Voter: true, Error: notAsked} }
-	rejecting := func(id uint64) NodeView { return NodeView{ID: id, Voter: true, rejects: true} }
+	unasked := func(id uint64) NodeView {
+		return NodeView{ID: id, Voter: true, Error: clusterview.NotAsked}
+	}
+	rejecting := func(id uint64) NodeView { return NodeView{ID: id, Voter: true, Rejects: true} }
 	quarantined := func(id uint64, cluster, reason string) NodeView {
 		return outsideVoter(id, api.HealthQuarantined, cluster, reason)
 	}
@@ -104,9 +107,9 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 			"recover DIR", "Restart|member replace",
 		},
 	} {
-		o := &ClusterView{Nodes: c.nodes}
-		o.judge()
-		o.Next = o.advise("drystone", false)
+		o := viewOf(c.nodes...)
+		o.Judge()
+		o.Next = o.Advise(clusterview.Operator{Command: "drystone"})
 		var out strings.Builder
 		o.print(&out)
 		for phrase := range strings.SplitSeq(c.want, "|") {
@@ -119,15 +122,16 @@ func TestAdviceFollowsTheCause(t *testing.T) {
 				t.Errorf("%s: %q is in\n%s", name, phrase, &out)
 			}
 		}
-		if o.fullyHealthy() {
+		if o.FullyHealthy() {
 			t.Errorf("%s: the check passes", name)
 		}
 	}
 }
 
 func TestRejectionIsNoReasonToRestart(t *testing.T) {
-	o := &ClusterView{Nodes: []NodeView{{HTTP: "h", Error: "requires TLS", rejects: true}}}
-	if e, _ := errors.AsType[*client.Error](o.unreachableError(true)); e.Next != rejectionAdvice {
+	o := viewOf(NodeView{HTTP: "h", Error: "requires TLS", Rejects: true})
+	e, _ := errors.AsType[*client.Error](o.unreachableError(true))
+	if e.Next != clusterview.RejectionAdvice {
 		t.Errorf("the advice is %q", e.Next)
 	}
 }
@@ -153,7 +157,7 @@ func TestWrongPortIsNoReasonToRestart(t *testing.T) {
 			return n.Error != "timed out"
 		})
 		server.Close()
-		o := &ClusterView{Nodes: []NodeView{n}}
+		o := viewOf(n)
 		e, _ := errors.AsType[*client.Error](o.unreachableError(true))
 		if !strings.Contains(e.Next, c.want) {
 			t.Errorf("%s: the advice for %q lacks %q: %s", name, n.Error, c.want, e.Next)

@@ -2,11 +2,14 @@ package statuscmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/gateway/clusterview"
 )
 
 // NewStatus returns the status command.
@@ -33,17 +36,19 @@ A non-voter that is slow, full or down is only a warning.`,
 				return err
 			}
 			o := observeWithRetries(c.Context(), g)
-			if !o.anyReachable() {
+			if !o.AnyReachable() {
 				return g.CallFailure(o.unreachableError(len(g.Endpoints) > 0))
 			}
 			o.askIndirectly(c.Context(), g)
-			if leader, _ := o.reportedLeader(); leader != 0 || o.bestStatus().Role == "leader" {
+			if leader, _ := o.ReportedLeader(); leader != 0 || o.BestStatus().Role == "leader" {
 				o.fetchExpected(c.Context(), g)
 				o.fetchAvailability(c.Context(), g)
 			}
-			o.judge()
-			o.Warnings = o.compareNodes()
-			o.Next = o.advise(g.CommandPrefix(), o.isDev(g.App))
+			o.Judge()
+			o.Warnings = o.CompareNodes()
+			o.Next = o.Advise(clusterview.Operator{
+				Program: cli.Program(), Command: g.CommandPrefix(), IsDev: o.isDev(g.App),
+			})
 			if !g.JSON {
 				var text strings.Builder
 				o.print(&text)
@@ -51,7 +56,7 @@ A non-voter that is slow, full or down is only a warning.`,
 			} else if err := cli.PrintJSON(c.OutOrStdout(), o); err != nil {
 				return err
 			}
-			if check && !o.fullyHealthy() {
+			if check && !o.FullyHealthy() {
 				return &cli.Failure{Status: cli.ExitFailed} // the cause is already on standard output
 			}
 			return nil
@@ -59,4 +64,15 @@ A non-voter that is slow, full or down is only a warning.`,
 	}
 	c.Flags().BoolVar(&check, "check", false, "exit with status 1 unless the cluster is fully healthy")
 	return c
+}
+
+// isDev reports whether all nodes belong to the dev cluster of the current directory.
+func (o *ClusterView) isDev(a *cli.App) bool {
+	r, err := dev.ReadLayout(a.DevProgram().DefaultDir())
+	if err != nil || r == nil || r.PID == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+		return !slices.ContainsFunc(r.Nodes, func(s dev.NodeSpec) bool { return s.HTTP == n.HTTP })
+	})
 }

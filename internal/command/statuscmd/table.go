@@ -34,13 +34,13 @@ func (o *ClusterView) print(w io.Writer) {
 		if s == nil {
 			role := "-"
 			if n.Learner {
-				role = n.learnerRole()
+				role = learnerRole(n)
 			}
 			health, note := "unreachable", n.Error
 			if n.Unknown {
 				health = "unknown"
 			}
-			if o.hasMismatch(n.ID) {
+			if o.HasMismatch(n.ID) {
 				note = "running, but its TLS settings do not fit those of its peers"
 			}
 			if n.Reported {
@@ -73,7 +73,7 @@ func (o *ClusterView) print(w io.Writer) {
 		role := s.Role
 		// A learner calls itself a follower until its log has the entry that admitted it.
 		if n.NonVoter || n.Learner && role == "follower" {
-			role = n.learnerRole()
+			role = learnerRole(n)
 		}
 		t.Add(id, cli.Dash(n.Name), n.HTTP, role, number(s.Term), number(s.Applied), number(s.Commit),
 			words.Size(s.WALBytes), string(s.Health), formatVersion(s.Application),
@@ -81,7 +81,7 @@ func (o *ClusterView) print(w io.Writer) {
 	}
 	t.Print(w)
 	fmt.Fprintln(w)
-	if o.Cluster != "" && len(o.clusterMismatch()) == 0 {
+	if o.Cluster != "" && len(o.ClusterMismatch()) == 0 {
 		fmt.Fprintf(w, "cluster: %s\n", o.Cluster)
 	}
 	fmt.Fprintf(w, "%s%s: %s\n", o.formatData(), o.Verdict, o.Reason)
@@ -101,4 +101,40 @@ func (o *ClusterView) print(w io.Writer) {
 	if voters > 0 && voters%2 == 0 {
 		fmt.Fprintf(w, "note: %s\n", words.EvenClusterWarning(voters))
 	}
+}
+
+// printWarnings prints each different warning once. It names the nodes, unless all have it.
+func (o *ClusterView) printWarnings(w io.Writer) {
+	var warnings []string
+	nodes, answered := map[string][]uint64{}, 0
+	for _, n := range o.Nodes {
+		if n.Status == nil {
+			continue
+		}
+		answered++
+		if warning := n.Status.Warning; warning != "" {
+			if nodes[warning] = append(nodes[warning], n.ID); len(nodes[warning]) == 1 {
+				warnings = append(warnings, warning)
+			}
+		}
+	}
+	for _, warning := range warnings {
+		if ids := nodes[warning]; len(ids) < answered {
+			warning += " (" + words.Nodes(ids) + ")"
+		}
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
+	for _, warning := range o.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
+}
+
+const nonVoterRole = "non-voter"
+
+// learnerRole returns the role to print for a member without a vote.
+func learnerRole(n NodeView) string {
+	if n.NonVoter {
+		return nonVoterRole
+	}
+	return "learner"
 }

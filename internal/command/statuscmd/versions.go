@@ -49,7 +49,7 @@ func (o *ClusterView) mixedBinaries() bool {
 // formatUpgrade returns one line for each thing that blocks a service's upgrade, or "".
 func (o *ClusterView) formatUpgrade() string {
 	lines := o.formatOutdated()
-	if best := o.bestStatus(); best != nil && best.Held {
+	if best := o.BestStatus(); best != nil && best.Held {
 		lines += "\nupgrade: on hold, so nodes can be rolled back to the previous release; run " +
 			"`drystone settings set " + cli.HoldUpgrades + " false` to activate a new release"
 	}
@@ -69,13 +69,13 @@ func (o *ClusterView) formatOutdated() string {
 			old = append(old, n.ID)
 		}
 	}
-	if best := o.bestStatus(); len(old) == 0 && best != nil && best.Lacks != "" {
+	if best := o.BestStatus(); len(old) == 0 && best != nil && best.Lacks != "" {
 		return "upgrade: " + best.Lacks + ", so clients cannot use that feature yet"
 	}
 	if len(old) == 0 {
 		return ""
 	}
-	if best := o.bestStatus(); best != nil && best.State == newest {
+	if best := o.BestStatus(); best != nil && best.State == newest {
 		return fmt.Sprintf("upgrade: version %d is active, but the release on %s does not support it",
 			newest, words.Nodes(old))
 	}

@@ -1,4 +1,4 @@
-package statuscmd
+package clusterview
 
 import (
 	"fmt"
@@ -9,13 +9,13 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// A node for which this command has no status is not necessarily down. Perhaps neither the command
+// A node for which the observer has no status is not necessarily down. Perhaps neither the observer
 // nor another node has tried to reach it, or it is running and rejects the caller. This file
 // distinguishes these cases. Some of them show only in the Reason text of another node's status,
 // which is worded the same in all releases.
 
-// notAsked is the NodeView.Error of a member to which this command could not send a request.
-const notAsked = "not asked, because its HTTP address is not known"
+// NotAsked is the Node.Error of a member to which the observer could not send a request.
+const NotAsked = "not asked, because its HTTP address is not known"
 
 // Substrings that this file looks for in the Reason of a node's status.
 const (
@@ -25,14 +25,14 @@ const (
 )
 
 // anyStatus reports whether the status of some node meets a condition.
-func (o *ClusterView) anyStatus(meets func(*api.Status) bool) bool {
-	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+func (o *View) anyStatus(meets func(*api.Status) bool) bool {
+	return slices.ContainsFunc(o.Nodes, func(n Node) bool {
 		return n.Status != nil && meets(n.Status)
 	})
 }
 
 // anyReason reports whether the reason of some node contains a string.
-func (o *ClusterView) anyReason(part string) bool {
+func (o *View) anyReason(part string) bool {
 	return o.anyStatus(func(s *api.Status) bool { return strings.Contains(s.Reason, part) })
 }
 
@@ -40,18 +40,18 @@ func (o *ClusterView) anyReason(part string) bool {
 // some node that answered keeps dialling its peers, because that node can report whether they are
 // up.
 //
-// Otherwise it marks a node if this command had no address for it, or if the node rejected the
-// command's TLS settings or token. A node that the command failed to reach counts as down, with one
-// exception. If some node reports that a member has rejected it, then members are running, and
+// Otherwise it marks a node if the observer had no address for it, or if the node rejected the
+// observer's TLS settings or token. A node that the observer failed to reach counts as down, with
+// one exception. If some node reports that a member has rejected it, then members are running, and
 // their HTTP addresses may merely be unreachable from here.
-func (o *ClusterView) markUnknown() {
+func (o *View) markUnknown() {
 	if o.anyStatus(dialsPeers) {
 		return
 	}
 	membersRun := o.anyReason(wasRejected)
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		n.Unknown = n.Status == nil && !n.Reported && (n.Error == notAsked || n.rejects || membersRun)
+		n.Unknown = n.Status == nil && !n.Reported && (n.Error == NotAsked || n.Rejects || membersRun)
 	}
 }
 
@@ -61,7 +61,7 @@ func dialsPeers(s *api.Status) bool {
 }
 
 // unknownVoters returns the voters that markUnknown has marked.
-func (o *ClusterView) unknownVoters() (ids []uint64) {
+func (o *View) unknownVoters() (ids []uint64) {
 	for _, n := range o.Nodes {
 		if n.Voter && n.Unknown {
 			ids = append(ids, n.ID)
@@ -73,7 +73,7 @@ func (o *ClusterView) unknownVoters() (ids []uint64) {
 // judgeUnknown returns the verdict and its reason for a cluster in which some voters are marked
 // Unknown. Such a cluster may well have a leader, so the verdict is "degraded" unless too many
 // voters have lost their data.
-func (o *ClusterView) judgeUnknown() (verdict, reason string) {
+func (o *View) judgeUnknown() (verdict, reason string) {
 	verdict = "degraded"
 	if _, lost := o.lacksMajority(); lost {
 		verdict = "no_leader"
@@ -88,10 +88,10 @@ func (o *ClusterView) judgeUnknown() (verdict, reason string) {
 	return verdict, reason
 }
 
-// hasMismatch reports whether another node has connected to the node with this ID, and found that
+// HasMismatch reports whether another node has connected to the node with this ID, and found that
 // their TLS settings do not match. The node is then running, and a restart with the same flags
 // would not help.
-func (o *ClusterView) hasMismatch(id uint64) bool {
+func (o *View) HasMismatch(id uint64) bool {
 	return o.anyStatus(func(s *api.Status) bool {
 		return slices.ContainsFunc(s.Members, func(m api.MemberStatus) bool {
 			return m.ID == id && strings.Contains(s.Reason, peerMismatch+m.Peer+" ")
@@ -101,7 +101,7 @@ func (o *ClusterView) hasMismatch(id uint64) bool {
 
 // adviseRunning returns the advice for voters that have no status but may be running, and for nodes
 // that cannot connect to each other because of their TLS settings.
-func (o *ClusterView) adviseRunning() (steps []string) {
+func (o *View) adviseRunning() (steps []string) {
 	if o.anyReason(peerMismatch) {
 		steps = append(steps, "The nodes' TLS settings keep them apart. Give all nodes valid "+
 			"certificates of one CA, such as the files of a single `drystone cert init`, and restart "+
@@ -113,18 +113,18 @@ func (o *ClusterView) adviseRunning() (steps []string) {
 	}
 	var rejecting []uint64
 	for _, n := range o.Nodes {
-		if n.Voter && n.rejects && n.Status == nil && !n.Reported {
+		if n.Voter && n.Rejects && n.Status == nil && !n.Reported {
 			rejecting = append(rejecting, n.ID)
 		}
 	}
 	if rejecting != nil {
 		steps = append(steps, "A server is running at the address of "+words.Nodes(rejecting)+". "+
-			rejectionAdvice+" If a node is not connected to its peers, its log has the cause.")
+			RejectionAdvice+" If a node is not connected to its peers, its log has the cause.")
 	}
 	return steps
 }
 
-// rejectionAdvice is the advice for a node whose status this command cannot read because of its TLS
+// RejectionAdvice is the advice for a node whose status the observer cannot read because of its TLS
 // settings or its token.
-const rejectionAdvice = "Check the scheme and host name in --endpoints, and this command's --ca, " +
+const RejectionAdvice = "Check the scheme and host name in --endpoints, and this command's --ca, " +
 	"certificate and token."

@@ -1,4 +1,4 @@
-package statuscmd
+package clusterview
 
 import (
 	"fmt"
@@ -9,19 +9,9 @@ import (
 
 // The problems of a non-voter change neither the verdict of `status` nor the result of --check.
 
-const nonVoterRole = "non-voter"
-
-// learnerRole returns the role to print for a member without a vote.
-func (n *NodeView) learnerRole() string {
-	if n.NonVoter {
-		return nonVoterRole
-	}
-	return "learner"
-}
-
 // countNonVoters returns a clause such as "1 of 2 non-voters available" for the verdict's reason,
 // or "" if the cluster has no non-voter.
-func (o *ClusterView) countNonVoters() string {
+func (o *View) countNonVoters() string {
 	var all, up int
 	for _, n := range o.Nodes {
 		if !n.NonVoter {
@@ -35,12 +25,12 @@ func (o *ClusterView) countNonVoters() string {
 	if all == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %s available", up, words.Plural(all, nonVoterRole))
+	return fmt.Sprintf("%d of %s available", up, words.Plural(all, "non-voter"))
 }
 
 // nonVoterWarnings returns the problems of non-voters that the nodes do not report themselves.
-func (o *ClusterView) nonVoterWarnings() (warnings []string) {
-	best := o.bestStatus()
+func (o *View) nonVoterWarnings() (warnings []string) {
+	best := o.BestStatus()
 	for _, n := range o.Nodes {
 		switch {
 		case !n.NonVoter:

@@ -1,4 +1,4 @@
-package statuscmd
+package clusterview
 
 import (
 	"fmt"
@@ -9,15 +9,15 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
-func (o *ClusterView) judge() {
+// Judge sets the verdict and its reason. If several verdicts apply, the first in the switch wins.
+func (o *View) Judge() {
 	o.markUnknown()
 	if lacks, _ := o.lacksMajority(); lacks && o.knowsVoters() {
 		o.dropReplaceAdvice()
 	}
 	var voters, up int
 	var unreachable, quarantined, waiting, unhealthy, others []string
-	o.Leader, o.Term = o.reportedLeader()
+	o.Leader, o.Term = o.ReportedLeader()
 	for _, n := range o.Nodes {
 		name := fmt.Sprintf("node %d", n.ID)
 		if n.Voter {
@@ -73,10 +73,10 @@ func (o *ClusterView) judge() {
 		down += "; " + unavailable.FormatUnavailable()
 	}
 	switch {
-	case len(o.clusterMismatch()) > 0:
+	case len(o.ClusterMismatch()) > 0:
 		o.Verdict = "diverged"
 		o.Reason = "the endpoints belong to different clusters: " +
-			strings.Join(o.clusterMismatch(), "; ")
+			strings.Join(o.ClusterMismatch(), "; ")
 	case o.diverged() != "":
 		o.Verdict, o.Reason = "diverged", o.diverged()
 	case len(waiting) > 0:
@@ -132,7 +132,7 @@ func (o *ClusterView) judge() {
 }
 
 // formatLearner describes a learner, or a node that is not a member.
-func (n *NodeView) formatLearner() string {
+func (n *Node) formatLearner() string {
 	behind := ""
 	if n.Lag != nil && *n.Lag > 0 {
 		behind = fmt.Sprintf(" with a lag of %d", *n.Lag)
@@ -165,9 +165,9 @@ func formatTolerance(n int) string {
 	return "can tolerate " + words.Plural(n, "failure")
 }
 
-// clusterMismatch returns nil unless the nodes report different cluster IDs. In that case it
+// ClusterMismatch returns nil unless the nodes report different cluster IDs. In that case it
 // returns one phrase for each cluster, which names the cluster and one of its nodes.
-func (o *ClusterView) clusterMismatch() (out []string) {
+func (o *View) ClusterMismatch() (out []string) {
 	seen := map[string]bool{}
 	for _, n := range o.Nodes {
 		if n.Status != nil && n.Status.ClusterID != "" && !seen[n.Status.ClusterID] {
@@ -179,4 +179,23 @@ func (o *ClusterView) clusterMismatch() (out []string) {
 		return nil
 	}
 	return out
+}
+
+// FullyHealthy reports whether status --check succeeds: the verdict is ok, any warning is only
+// advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
+// the next node as soon as the check passes. It ignores non-voters.
+func (o *View) FullyHealthy() bool {
+	isUrgent := func(n Node) bool {
+		return !n.NonVoter && n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
+	}
+	if o.Verdict != "ok" || o.BestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
+		return false
+	}
+	if slices.ContainsFunc(o.Nodes, Node.isOutsider) {
+		return false
+	}
+	hasLearner := slices.ContainsFunc(o.Nodes, func(n Node) bool {
+		return n.Learner && !n.NonVoter
+	})
+	return !hasLearner && len(o.Expected) == 0 && !o.ExpectedUnknown
 }

@@ -1,34 +1,34 @@
-package statuscmd
+package clusterview
 
 import (
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/command/dev"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/gateway"
-	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
 // networkAdvice follows the advice to start a node, which may instead be cut off.
 const networkAdvice = "If a node is already running, check that the others can reach its " +
 	"peer address."
 
-// advise returns the steps that fix the cluster's problems, or "" if it has none. command is the
-// command line up to the subcommand. dev is true for the dev cluster of the current directory.
-func (o *ClusterView) advise(command string, dev bool) string {
+// Operator describes how the reader of the advice runs commands.
+type Operator struct {
+	Program string // the executable, quoted for a shell
+	Command string // the command line up to the subcommand, with any flags that reach the cluster
+	IsDev   bool   // `drystone dev` runs the cluster
+}
+
+// Advise returns the steps that fix the cluster's problems, or "" if it has none. Call Judge first.
+func (o *View) Advise(op Operator) string {
+	command, dev := op.Command, op.IsDev
 	var unreachable, quarantined []uint64
 	var full, stalled, loading []string
 	for _, n := range o.Nodes {
 		switch {
 		case !n.Voter, n.Reported:
-		case n.Status == nil && (n.Unknown || n.rejects || o.hasMismatch(n.ID)): // see adviseRunning
+		case n.Status == nil && (n.Unknown || n.Rejects || o.HasMismatch(n.ID)): // see adviseRunning
 		case n.Status == nil:
 			unreachable = append(unreachable, n.ID)
 		case n.Status.Loads():
@@ -49,7 +49,7 @@ func (o *ClusterView) advise(command string, dev bool) string {
 	switch {
 	case o.Verdict == "ok":
 		return o.adviseExpected(command)
-	case len(o.clusterMismatch()) > 0:
+	case len(o.ClusterMismatch()) > 0:
 		return "Check the addresses in --endpoints, and in each node's --cluster flag. The " +
 			"clusters do not share writes: those to a cluster that you give up, such as the old one " +
 			"after a restore, will be lost."
@@ -69,11 +69,11 @@ func (o *ClusterView) advise(command string, dev bool) string {
 	case o.oldClusterWarning() != "", o.anyStatus(isOldCluster):
 		return "" // the warning has the steps
 	case lost:
-		return o.adviseRecover()
+		return o.adviseRecover(op.Program)
 	case len(unreachable) > 0 && o.Verdict == "bootstrapping" && !dev:
 		steps = append(steps, "Start "+words.Nodes(unreachable)+". "+networkAdvice)
 	case len(unreachable) > 0:
-		steps = append(steps, adviseRestart(unreachable, o.missing, dev))
+		steps = append(steps, adviseRestart(unreachable, o.missing, op))
 		if !dev {
 			steps = append(steps, networkAdvice)
 		}
@@ -110,42 +110,9 @@ func (o *ClusterView) advise(command string, dev bool) string {
 	return strings.Join(steps, " ")
 }
 
-// unreachableError returns the error for a cluster in which no node responded, with each node's
-// cause. explicit is true if the user gave the endpoints.
-func (o *ClusterView) unreachableError(explicit bool) error {
-	var causes []string
-	for _, n := range o.Nodes {
-		if n.Error == httpclient.ErrUnauthenticated.Error() {
-			e := gateway.NewError(gateway.CodeUnauthenticated, "")
-			return &client.Error{
-				Code: string(e.Code), Title: e.Title, Status: e.Status, Detail: n.HTTP + ": " + n.Error + ".",
-				Outcome: client.OutcomeNotApplied, RetrySafe: true,
-			}
-		}
-		causes = append(causes, fmt.Sprintf("%s (%s)", n.HTTP, n.Error))
-	}
-	e := &client.Error{
-		Code: client.CodeUnreachable, Title: "No node is reachable", RetrySafe: true,
-		Outcome: client.OutcomeNotApplied,
-		Detail:  "no node is reachable: " + strings.Join(causes, ", "),
-		Next: "Is a cluster running? Start a local one with `drystone dev`, or connect to another " +
-			"with --endpoints.",
-	}
-	switch {
-	case slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.rejects }):
-		e.Next = rejectionAdvice
-	case explicit && slices.ContainsFunc(o.Nodes, func(n NodeView) bool { return n.wrongPort }):
-		e.Next = cli.WrongPortAdvice
-	case explicit:
-		e.Next = "Restart the nodes with the same flags and data directories; a majority must be up. " +
-			"Each node's log shows why it exited.\nIf they are running, check the addresses in --endpoints."
-	}
-	return e
-}
-
 // adviseRestart returns the advice for unreachable voters; for a dev cluster it has the exact
 // commands. missing is the number of voters that a majority still needs, or 0.
-func adviseRestart(unreachable []uint64, missing int, dev bool) string {
+func adviseRestart(unreachable []uint64, missing int, op Operator) string {
 	enough := ""
 	if missing > 0 && missing < len(unreachable) {
 		enough = fmt.Sprintf(" Starting any %d of them restores a majority.", missing)
@@ -153,69 +120,51 @@ func adviseRestart(unreachable []uint64, missing int, dev bool) string {
 			enough = " Starting any one of them restores a majority."
 		}
 	}
-	if !dev {
+	if !op.IsDev {
 		return "Restart " + words.Nodes(unreachable) + " with the same flags and data directory." + enough
 	}
 	var commands []string
 	for _, id := range unreachable {
-		commands = append(commands, fmt.Sprintf("`%s dev start %d`", cli.Program(), id))
+		commands = append(commands, fmt.Sprintf("`%s dev start %d`", op.Program, id))
 	}
-	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + cli.Program() +
+	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + op.Program +
 		" dev status` shows why."
 }
 
-// isDev reports whether all nodes belong to the dev cluster of the current directory.
-func (o *ClusterView) isDev(a *cli.App) bool {
-	r, err := dev.ReadLayout(a.DevProgram().DefaultDir())
-	if err != nil || r == nil || r.PID == 0 {
-		return false
+// adviseExpected returns the advice for nodes that have yet to join, or "" if there are none.
+func (o *View) adviseExpected(command string) string {
+	switch {
+	case o.ExpectedUnknown:
+		return "The list of nodes that are waiting to join could not be read. Run this command again."
+	case len(o.Expected) == 0:
+		return ""
 	}
-	return !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
-		return !slices.ContainsFunc(r.Nodes, func(s dev.NodeSpec) bool { return s.HTTP == n.HTTP })
-	})
+	return fmt.Sprintf("Start %s with an empty data directory, if you have not already; joining "+
+		"takes a moment. To cancel the join, run `%s member remove %d`.",
+		words.Nodes(o.Expected), command, o.Expected[0])
 }
 
-// fullyHealthy reports whether status --check succeeds: the verdict is ok, any warning is only
-// advisory, and no node is still joining or a learner. It is strict because a rolling restart stops
-// the next node as soon as the check passes. It ignores non-voters.
-func (o *ClusterView) fullyHealthy() bool {
-	isUrgent := func(n NodeView) bool {
-		return !n.NonVoter && n.Status != nil && n.Status.Warning != "" && !n.Status.WarningAdvisory
-	}
-	if o.Verdict != "ok" || o.bestStatus() == nil || slices.ContainsFunc(o.Nodes, isUrgent) {
-		return false
-	}
-	if slices.ContainsFunc(o.Nodes, NodeView.isOutsider) {
-		return false
-	}
-	hasLearner := slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
-		return n.Learner && !n.NonVoter
-	})
-	return !hasLearner && len(o.Expected) == 0 && !o.expectedUnknown
-}
-
-// printWarnings prints each different warning once. It names the nodes, unless all have it.
-func (o *ClusterView) printWarnings(w io.Writer) {
-	var warnings []string
-	nodes, answered := map[string][]uint64{}, 0
+// adviseMemory returns the advice for voters whose health is memory_full. command is the start of a
+// suggested command line: the part before the subcommand.
+func (o *View) adviseMemory(command string) (steps []string) {
+	var fullHeaps []uint64
+	atQuota := false
 	for _, n := range o.Nodes {
-		if n.Status == nil {
-			continue
-		}
-		answered++
-		if warning := n.Status.Warning; warning != "" {
-			if nodes[warning] = append(nodes[warning], n.ID); len(nodes[warning]) == 1 {
-				warnings = append(warnings, warning)
-			}
+		switch s := n.Status; {
+		case !n.Voter || s == nil || s.Health != api.HealthMemoryFull:
+		case s.Settings.AtQuota(s.DataBytes):
+			atQuota = true
+		default:
+			fullHeaps = append(fullHeaps, n.ID)
 		}
 	}
-	for _, warning := range warnings {
-		if ids := nodes[warning]; len(ids) < answered {
-			warning += " (" + words.Nodes(ids) + ")"
-		}
-		fmt.Fprintf(w, "warning: %s\n", warning)
+	if atQuota {
+		steps = append(steps, "Remove data; writes resume automatically. If every node has enough "+
+			"memory, raise the limit with `"+command+" settings set max-data-bytes SIZE`.")
 	}
-	for _, warning := range o.Warnings {
-		fmt.Fprintf(w, "warning: %s\n", warning)
+	if len(fullHeaps) > 0 {
+		steps = append(steps, "Remove data, or restart "+words.Nodes(fullHeaps)+" with more memory; "+
+			"writes resume automatically.")
 	}
+	return steps
 }

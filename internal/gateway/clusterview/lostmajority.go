@@ -1,11 +1,10 @@
-package statuscmd
+package clusterview
 
 import (
 	"regexp"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -22,20 +21,20 @@ const LostDataHint = "Keep all data directories. If some are lost for good, see 
 // IsWithoutData reports whether n is a voter that responds, but whose data directory is empty or
 // damaged. Quarantine alone does not prove that: a node is also quarantined after its removal, or
 // when an error has stopped it, and then it still has its data.
-func (n *NodeView) IsWithoutData() bool {
+func (n *Node) IsWithoutData() bool {
 	return n.Voter && n.IsQuarantined() &&
 		(n.Status.ClusterID == "" || strings.Contains(n.Status.Reason, "is damaged"))
 }
 
 // IsQuarantined reports whether a node responds, but cannot take part in the cluster.
-func (n *NodeView) IsQuarantined() bool {
+func (n *Node) IsQuarantined() bool {
 	return n.Status != nil && n.Status.Health == api.HealthQuarantined
 }
 
 // lacksMajority returns two results. lacks is true if too few voters are running with their data to
 // form a majority. lost is true if so many voters have lost their data that starting the
 // unreachable ones would not restore a majority.
-func (o *ClusterView) lacksMajority() (lacks, lost bool) {
+func (o *View) lacksMajority() (lacks, lost bool) {
 	var voters, down, withoutData int
 	for _, n := range o.Nodes {
 		switch {
@@ -54,7 +53,7 @@ func (o *ClusterView) lacksMajority() (lacks, lost bool) {
 
 // knowsVoters reports whether some node has a cluster ID. A node with an empty directory lists only
 // the nodes of its --cluster flag, and the cluster may have other voters.
-func (o *ClusterView) knowsVoters() bool {
+func (o *View) knowsVoters() bool {
 	return o.anyStatus(func(s *api.Status) bool { return s.ClusterID != "" })
 }
 
@@ -63,7 +62,7 @@ var replaceAdvice = regexp.MustCompile("\\. [^.]*`[^`]*member replace[^`]*`[^.]*
 
 // dropReplaceAdvice removes the advice to run `member replace` from the reasons that the nodes
 // report. That command cannot succeed without a majority.
-func (o *ClusterView) dropReplaceAdvice() {
+func (o *View) dropReplaceAdvice() {
 	for _, n := range o.Nodes {
 		if n.Status != nil {
 			n.Status.Reason = replaceAdvice.ReplaceAllString(n.Status.Reason, "")
@@ -72,7 +71,7 @@ func (o *ClusterView) dropReplaceAdvice() {
 }
 
 // adviseRecover returns the advice for a cluster in which too few voters have their data.
-func (o *ClusterView) adviseRecover() string {
+func (o *View) adviseRecover(program string) string {
 	var ids []uint64
 	for _, n := range o.Nodes {
 		if n.IsWithoutData() {
@@ -80,12 +79,13 @@ func (o *ClusterView) adviseRecover() string {
 		}
 	}
 	return "Too few voters have their data: the directory is empty or damaged on " + words.Nodes(ids) +
-		". If an intact directory still exists, start its node with it. Otherwise " + RecoverSteps()
+		". If an intact directory still exists, start its node with it. Otherwise " +
+		RecoverSteps(program)
 }
 
 // RecoverSteps returns the first steps of a recovery, worded as the end of a sentence that the
 // caller begins.
-func RecoverSteps() string {
-	return "stop all nodes, and run `" + cli.Program() + " recover DIR` on each data directory " +
+func RecoverSteps(program string) string {
+	return "stop all nodes, and run `" + program + " recover DIR` on each data directory " +
 		"that is left: it changes nothing, and prints the next steps."
 }

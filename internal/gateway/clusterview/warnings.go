@@ -1,4 +1,4 @@
-package statuscmd
+package clusterview
 
 import (
 	"fmt"
@@ -8,12 +8,11 @@ import (
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// compareNodes returns the warnings that this command derives from the nodes' statuses.
+// CompareNodes returns the warnings that the observer derives from the nodes' statuses.
 // They do not fail status --check.
-func (o *ClusterView) compareNodes() []string {
+func (o *View) CompareNodes() []string {
 	warnings := []string{o.tokensWarning(), o.oldClusterWarning()}
 	warnings = append(warnings, o.nonVoterWarnings()...)
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
@@ -23,7 +22,7 @@ func (o *ClusterView) compareNodes() []string {
 // It compares the digests of their tokens, which nodes send only to an admin. Without any digest,
 // it cannot compare and returns "". Otherwise a node that sends no digest, or that rejects this
 // command's token, counts as having different tokens.
-func (o *ClusterView) tokensWarning() string {
+func (o *View) tokensWarning() string {
 	var kinds []string
 	nodes, isAdmin := map[string][]uint64{}, false
 	for _, n := range o.Nodes {
@@ -33,7 +32,7 @@ func (o *ClusterView) tokensWarning() string {
 			kind, isAdmin = "digest "+n.Status.TokensDigest, true
 		case n.Status != nil:
 			kind = "no tokens file, or a lower role for your token"
-		case n.Error == httpclient.ErrUnauthenticated.Error():
+		case n.RejectsToken:
 			kind = "your token is unknown"
 		default:
 			continue
@@ -56,7 +55,7 @@ func (o *ClusterView) tokensWarning() string {
 // run in the old cluster. Only the Reason in that node's status shows this; see
 // members.CheckOrigin. The operator may have meant to fix one node, or to restore the whole
 // cluster. The warning gives the steps for both, and begins with the option that loses no writes.
-func (o *ClusterView) oldClusterWarning() string {
+func (o *View) oldClusterWarning() string {
 	var restored []uint64
 	var commands []string
 	for _, n := range o.Nodes {
@@ -83,7 +82,7 @@ func isOldCluster(s *api.Status) bool { return s.HasWarning(warning.OldClusterRu
 
 // diverged returns a description of the first two nodes that have different states at the same
 // applied index, or "" if there are none. It ignores non-voters.
-func (o *ClusterView) diverged() string {
+func (o *View) diverged() string {
 	for i, a := range o.Nodes {
 		for _, b := range o.Nodes[i+1:] {
 			if difference := compareStates(a, b); difference != "" && !a.NonVoter && !b.NonVoter {
@@ -96,7 +95,7 @@ func (o *ClusterView) diverged() string {
 
 // compareStates returns a description of the difference if a and b have the same applied index but
 // different state hashes, and otherwise "".
-func compareStates(a, b NodeView) string {
+func compareStates(a, b Node) string {
 	if a.Status == nil || b.Status == nil || a.Status.Applied != b.Status.Applied ||
 		a.Status.StateHash == b.Status.StateHash || a.Status.Applied == 0 {
 		return ""

@@ -1,4 +1,4 @@
-package statuscmd
+package clusterview
 
 import (
 	"slices"
@@ -13,16 +13,16 @@ const outsiderAdvice = "If the missing nodes belong in the cluster, restart them
 
 // isOutsider reports whether a node has responded, but has never been admitted to a cluster. A
 // removed node, which may keep running until its operator stops it, is not an outsider.
-func (n NodeView) isOutsider() bool {
+func (n Node) isOutsider() bool {
 	return n.Status != nil && n.Status.ClusterID == "" && !n.Voter && !n.Learner
 }
 
 // hasFormedPartly reports whether the cluster has formed without some nodes that are configured as
 // its founding members. There are two signs of this: such a node has responded and is not a member,
 // or the cluster's only member warns that it is alone.
-func (o *ClusterView) hasFormedPartly() bool {
+func (o *View) hasFormedPartly() bool {
 	isAlone := func(w warning.Warning) bool { return w.Kind == warning.NodeAlone }
-	return slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
+	return slices.ContainsFunc(o.Nodes, func(n Node) bool {
 		if n.isOutsider() {
 			return len(n.Status.Members) > 1 && !slices.Contains(o.Expected, n.ID)
 		}
