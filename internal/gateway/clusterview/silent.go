@@ -17,10 +17,11 @@ import (
 // NotAsked is the Node.Error of a member to which the observer could not send a request.
 const NotAsked = "not asked, because its HTTP address is not known"
 
-// Substrings that this file looks for in the Reason of a node's status.
+// Substrings that this package looks for in the Reason of a node's status.
 const (
 	awaitsFounders = "bootstrap is waiting for " // the node dials the other founders
 	wasRejected    = " rejected this node: "     // as in "node 2 rejected this node: "
+	lacksQuorum    = ", but a quorum needs "     // the node reaches too few voters
 	peerMismatch   = "; the peer at "            // see transport.Transport.Mismatches
 )
 
@@ -101,15 +102,16 @@ func (o *View) HasMismatch(id uint64) bool {
 
 // adviseRunning returns the advice for voters that have no status but may be running, and for nodes
 // that cannot connect to each other because of their TLS settings.
-func (o *View) adviseRunning() (steps []string) {
+func (o *View) adviseRunning() (steps []step) {
 	if o.anyReason(peerMismatch) {
-		steps = append(steps, "The nodes' TLS settings keep them apart. Give all nodes valid "+
-			"certificates of one CA, such as the files of a single `drystone cert init`, and restart "+
+		steps = forCluster("The nodes' TLS settings keep them apart. Give all nodes valid " +
+			"certificates of one CA, such as the files of a single `drystone cert init`, and restart " +
 			"the nodes that you have changed.")
 	}
 	if ids := o.unknownVoters(); ids != nil {
-		steps = append(steps, "To see the whole cluster, run `drystone status` with the HTTP address "+
-			"of "+words.Nodes(ids)+" in --endpoints. Start any node that is stopped.")
+		text := "To see the whole cluster, run `drystone status` with the HTTP address of " +
+			words.Nodes(ids) + " in --endpoints. Start any node that is stopped."
+		steps = append(steps, step{ids, text})
 	}
 	var rejecting []uint64
 	for _, n := range o.Nodes {
@@ -118,8 +120,9 @@ func (o *View) adviseRunning() (steps []string) {
 		}
 	}
 	if rejecting != nil {
-		steps = append(steps, "A server is running at the address of "+words.Nodes(rejecting)+". "+
-			RejectionAdvice+" If a node is not connected to its peers, its log has the cause.")
+		text := "A server is running at the address of " + words.Nodes(rejecting) + ". " +
+			RejectionAdvice + " If a node is not connected to its peers, its log has the cause."
+		steps = append(steps, step{rejecting, text})
 	}
 	return steps
 }

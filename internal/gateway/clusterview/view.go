@@ -54,6 +54,28 @@ type Node struct {
 	WrongPort bool `json:"-"`
 }
 
+// Collect returns the judged view of members that were each asked once for their status. At least
+// one must have answered. The view has its own copy of each status, because Judge may shorten a
+// reason.
+func Collect(nodes []Node) *View {
+	o := &View{Nodes: slices.Clone(nodes)}
+	var reports []api.MemberStatus
+	for i, n := range o.Nodes {
+		if n.Status != nil {
+			o.Nodes[i].Status = new(*n.Status)
+			reports = append(reports, n.Status.Members...)
+		}
+	}
+	o.ApplyMembership()
+	if best := o.BestStatus(); best.Role == "leader" {
+		reports = best.Members // only the leader notices a follower that is connected but hangs
+		o.SetAvailability(ReportedAvailability(best.Members))
+	}
+	o.ApplyReports(reports)
+	o.Judge()
+	return o
+}
+
 // isDown reports whether the node is unreachable both for the observer and for the other nodes.
 func (v *Node) isDown() bool { return v.Status == nil && !v.Reported && !v.Unknown }
 
@@ -74,6 +96,7 @@ func (o *View) BestStatus() (best *api.Status) {
 	return best
 }
 
+// AnyReachable reports whether some node has sent its status.
 func (o *View) AnyReachable() bool {
 	return slices.ContainsFunc(o.Nodes, func(n Node) bool { return n.Answers })
 }

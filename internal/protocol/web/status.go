@@ -1,15 +1,8 @@
 package web
 
 import (
-	"cmp"
-	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -94,70 +87,4 @@ func (x *Exchange) status(applied uint64) (s api.Status, ok bool) {
 		s.BackupAgeMs = new(uint64(max(0, time.Since(backup).Milliseconds())))
 	}
 	return s, x.Check(e)
-}
-
-// memberReport is a member's status, or the reason why there is none.
-type memberReport struct {
-	ID      uint64      `json:"id"`
-	Status  *api.Status `json:"status,omitempty"`
-	Problem string      `json:"problem,omitempty"`
-}
-
-// maxCollections bounds the concurrent requests for all members' statuses, each of which takes a
-// connection to every member.
-const maxCollections = 8
-
-// showMemberStatuses serves callers that can reach only this node, such as a page behind a proxy.
-func showMemberStatuses(x *Exchange) {
-	defer x.api.collections.Add(-1)
-	if x.api.collections.Add(1) > maxCollections {
-		x.Failf(api.CodeOverload, "This node is already collecting statuses for %d clients.",
-			maxCollections)
-		return
-	}
-	if !x.Begin() || !x.noParameters() {
-		return
-	}
-	own, ok := x.status(0)
-	if !ok {
-		return
-	}
-	reports := []memberReport{{ID: own.NodeID, Status: &own}}
-	others := slices.DeleteFunc(slices.Clone(own.Members), func(m api.MemberStatus) bool {
-		return m.ID == own.NodeID
-	})
-	reports = append(reports, make([]memberReport, len(others))...)
-	var each sync.WaitGroup
-	for i, m := range others {
-		each.Go(func() { reports[1+i] = x.askStatus(&m) })
-	}
-	each.Wait()
-	slices.SortFunc(reports, func(a, b memberReport) int { return cmp.Compare(a.ID, b.ID) })
-	x.sendJSON(map[string]any{"members": reports})
-}
-
-func (x *Exchange) askStatus(m *api.MemberStatus) memberReport {
-	ctx, cancel := context.WithTimeout(x.r.Context(), nodeTimeout)
-	defer cancel()
-	silent := memberReport{ID: m.ID, Problem: "It does not respond."}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, x.nodeURL(m.HTTP)+"/v1/status", nil)
-	if err != nil || m.HTTP == "" {
-		return silent
-	}
-	r.Header["Authorization"] = x.r.Header["Authorization"]
-	reply, err := x.api.config.Others.RoundTrip(r)
-	if err != nil {
-		return silent
-	}
-	defer reply.Body.Close()
-	var s api.Status
-	err = json.NewDecoder(io.LimitReader(reply.Body, maxFaultReplyBytes)).Decode(&s)
-	switch {
-	case reply.StatusCode != http.StatusOK:
-		return memberReport{ID: m.ID, Problem: fmt.Sprintf("It refuses the request with status %d.",
-			reply.StatusCode)}
-	case err != nil || s.NodeID != m.ID:
-		return memberReport{ID: m.ID, Problem: "Another node or program responds at its HTTP address."}
-	}
-	return memberReport{ID: m.ID, Status: &s}
 }
