@@ -78,8 +78,7 @@ func TestMemberRows(t *testing.T) {
 	}
 }
 
-// A member that responds to the page but not to another member has not failed: the link has. A
-// warning that several members have is shown once.
+// The view shows the conditions and problems that the node reports, each with its members.
 func TestClusterViewOfFailedLink(t *testing.T) {
 	t.Parallel()
 	p := open(t, cluster(t, 3)+"#cluster", 1440, 800)
@@ -87,11 +86,10 @@ func TestClusterViewOfFailedLink(t *testing.T) {
 	p.run(`{ const { call } = drystone.source;
 		drystone.source.call = async (...args) => {
 			const r = await call(...args);
-			for (const { id, status } of r.body.members || []) {
-				Object.assign(status || {}, { warnings: [{ message: "the disk is slow" }],
-					health: id < 3 ? "degraded" : "ok",
-					reason: "node 1 is the leader; node 3 is not responding to this node" });
-			}
+			for (const m of r.body.members || []) m.condition = m.id < 3 ? "degraded" : "ok";
+			r.body.problems = [
+				{ nodes: [1, 2], cause: "node 3 is not responding to this node", next: "Check the link." },
+				{ nodes: [1, 2, 3], cause: "the disk is slow" }];
 			return r;
 		} }`)
 	p.wait("two warnings", `String([...document.querySelectorAll(".badge.warn, .warnings b")]

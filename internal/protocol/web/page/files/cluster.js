@@ -1,48 +1,61 @@
 // The view Cluster: each member with its limits and its warnings.
-import { failure } from "./api.js";
 import { html } from "./html.js";
-import { load, loaded, may, refresh } from "./listing.js";
+import { load, loaded, may } from "./listing.js";
+import { Live } from "./live.js";
 import { joinUnits, number, size, timeSpan } from "./text.js";
+import { transferLeadership } from "./transfer.js";
 import { name, names } from "./verdict.js";
 
 /** @typedef {import("./main.js").App} App */
-/** @typedef {{id:number, status?:any, problem?:string}} Report */
+/** @typedef {{id:number, condition:string, status?:any}} Report */
+/** @typedef {{nodes:number[], cause:string, next?:string}} Problem */
+
+/** The badges of the conditions whose name or tone is not the default. @type {Object<string,string[]>} */
+const badges = {
+  ok: ["healthy", "good"],
+  degraded: ["degraded", "warn"],
+  lagging: ["lagging", "warn"],
+  stopping: ["stopping", "warn"],
+  unknown: ["unknown", "warn"],
+  unreachable: ["no response", "bad"],
+};
+
+/** Renders a node's text, with the commands that it quotes as code. @param {string} text */
+const withCode = (text) =>
+  text.split(/`([^`]*)`/).map((part, i) => (i % 2 ? html`<code>${part}</code>` : joinUnits(part)));
 
 /**
- * A member's own health. A node calls itself degraded while another one is down. That is the other node's
- * problem, unless the other node responds to the page: then the link between them has failed.
- * @type {(status:any, members:Report[])=>string}
+ * The problems and their advice, as the node has worded them.
+ * @param {{problems:Problem[], members:Report[]}} p
  */
-function healthOf({ health, reason }, members) {
-  const silent =
-    health === "degraded" &&
-    /; nodes? ([\d, and]+) (?:is|are) not responding to this node$/.exec(reason)?.[1].match(/\d+/g);
-  return silent && silent.every((id) => members.some((m) => m.id === Number(id) && !m.status))
-    ? "ok"
-    : health;
+function Warnings({ problems, members }) {
+  if (problems.length === 0) return null;
+  const subject = (/** @type {number[]} */ ids) => {
+    if (ids.length === 0) return "cluster";
+    return ids.length > 1 && ids.length === members.length ? "all" : names(ids);
+  };
+  return html`<section class="card warnings"><h2>Warnings</h2>
+    <ul>${problems.map(
+      ({ nodes, cause, next }) => html`<li><b>${subject(nodes)}</b><span>${withCode(cause)}</span>
+        ${next && html`<p class="next">${withCode(next)}</p>`}</li>`,
+    )}</ul></section>`;
 }
 
-/** Each warning once, with the members that have it. @param {Report[]} members */
-function warningsOf(members) {
-  /** @type {Map<string, number[]>} */
-  const all = new Map();
-  for (const { id, problem, status: s } of members) {
-    const texts = [
-      problem,
-      s && healthOf(s, members) !== "ok" && s.reason,
-      ...(s?.warnings?.map((/** @type {any} */ w) => w.message) || [s?.warning]),
-    ];
-    for (const text of new Set(texts.filter(Boolean)))
-      all.set(text, [...(all.get(text) || []), id]);
-  }
-  return [...all];
+/**
+ * Returns the path of the members' statuses. A node that is cut off may reach no other member, so
+ * the page then asks the leader.
+ * @param {App} app
+ */
+function membersPath({ source }) {
+  const leaderURL = source instanceof Live ? source.survey.findings?.leaderURL : "";
+  return `${leaderURL || ""}v1/status/members`;
 }
 
 /** @param {{app:App}} p */
 export function Cluster({ app }) {
   return loaded(
-    load(app, "members", "v1/status/members", 2000),
-    (/** @type {{members:Report[]}} */ { members }) => {
+    load(app, "members", membersPath(app), 2000),
+    (/** @type {{members:Report[], problems:Problem[]}} */ { members, problems }) => {
       const all = members
         .flatMap((m) => m.status || [])
         .sort(
@@ -52,15 +65,10 @@ export function Cluster({ app }) {
       const backups = all
         .filter((x) => x.backup_age_ms !== undefined)
         .sort((a, b) => a.backup_age_ms - b.backup_age_ms);
-      const warnings = warningsOf(members);
       // The state of OpenDiskLog is never measured, and has no quota.
       const isMeasured = s.version !== "log" || s.data_bytes > 0;
       return html`
-      ${
-        warnings.length > 0 &&
-        html`<section class="card warnings"><h2>Warnings</h2>
-        <ul>${warnings.map(([text, ids]) => html`<li><b>${ids.length > 1 && ids.length === members.length ? "all" : names(ids)}</b><span>${joinUnits(text)}</span></li>`)}</ul></section>`
-      }
+      <${Warnings} problems=${problems} members=${members} />
       <section class="card"><h2>Cluster <small>${s.cluster_id}, cluster version ${s.cluster_version}</small></h2>
         <dl class="figures">
           <div><dt>data</dt><dd>${isMeasured ? usage("data", s.data_bytes, s.settings.max_data_bytes, size) : "not measured"}</dd></div>
@@ -69,8 +77,7 @@ export function Cluster({ app }) {
           <div><dt>last backup</dt><dd>${backups.length ? `${timeSpan(backups[0].backup_age_ms)} ago, by ${name(backups[0].node_id)}` : "none since the nodes started"}</dd></div>
         </dl></section>
       <div class="members">${members.map(
-        (m) => html`<${Member} key=${m.id} app=${app} report=${m}
-        health=${m.status ? healthOf(m.status, members) : "no response"} cluster=${s} />`,
+        (m) => html`<${Member} key=${m.id} app=${app} report=${m} cluster=${s} />`,
       )}</div>`;
     },
   );
@@ -85,30 +92,19 @@ function usage(label, used, limit, format, joint = " of") {
   return html`${format(used)}${joint} ${format(limit)}<meter aria-label=${label} max=${limit} low=${0.8 * limit} high=${0.95 * limit} optimum="0" value=${used}></meter>`;
 }
 
-/** @param {{app:App, report:Report, health:string, cluster:any}} p */
-function Member({ app, report: { id, status: s }, health, cluster }) {
+/** @param {{app:App, report:Report, cluster:any}} p */
+function Member({ app, report: { id, condition, status: s }, cluster }) {
   const member = cluster.members.find((/** @type {any} */ m) => m.id === id) || {};
   const leads = s?.role === "leader" && s === cluster;
-  const transfer = async () => {
-    if (
-      !(await app.confirm(
-        `Make ${name(id)} the leader`,
-        "Writes pause for a moment, and none is lost.",
-      ))
-    )
-      return;
-    app.say(
-      failure(await app.source.call("POST", "v1/leader/transfer", { to: id })) ||
-        `${name(id)} is the leader.`,
-    );
-    refresh(app);
-  };
   const lag = leads ? 0 : member.lag;
   const rows = [
     member.name && ["name", member.name],
     ["address", member.http || "unknown"],
     member.resp && ["Redis port", member.resp],
-    member.availability && ["for writes", member.availability],
+    member.availability && [
+      "for writes",
+      condition === "at_quota" ? "refuses new data" : member.availability,
+    ],
     [
       "lag",
       typeof lag !== "number"
@@ -140,11 +136,11 @@ function Member({ app, report: { id, status: s }, health, cluster }) {
         ]
       : []),
   ].filter(Boolean);
-  const tone = { ok: "good", degraded: "warn" }[health] || "bad";
+  const [label, tone] = badges[condition] || [condition.replaceAll("_", " "), "bad"];
   return html`<section class="card member">
     <h2>${name(id)} <small>${leads ? "★ " : ""}${member.non_voter ? "non-voter" : s ? s.role.replaceAll("_", "-") : member.voter ? "voter" : "learner"}</small>
-      <span class=${`badge ${tone}`}>${health === "ok" ? "healthy" : health.replaceAll("_", " ")}</span></h2>
+      <span class=${`badge ${tone}`}>${label}</span></h2>
     <dl>${rows.map(([term, value]) => html`<dt>${term}</dt><dd>${value}</dd>`)}</dl>
-    ${may(app, "admin") && s && member.voter && !leads && html`<button type="button" onClick=${transfer}>Make leader</button>`}
+    ${may(app, "admin") && s && member.voter && !leads && cluster.leader_id > 0 && html`<button type="button" onClick=${() => transferLeadership(app, id)}>Make leader</button>`}
   </section>`;
 }

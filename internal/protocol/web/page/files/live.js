@@ -8,6 +8,7 @@ import { faultsAt } from "./scene.js";
 import { follow } from "./sse.js";
 import { eventsOf } from "./status.js";
 import { connect } from "./stream.js";
+import { reachesMajority, Survey } from "./survey.js";
 import { authorization, includes } from "./token.js";
 
 /** @typedef {import("./api.js").Reply} Reply */
@@ -28,6 +29,7 @@ import { authorization, includes } from "./token.js";
 const delayMs = 60; // nearly all events are here by then; a message that is late begins a little way on
 const skewMs = 300; // between clocks of machines: less is left as it is
 const pollMs = 1000; // between requests for the status, without a stream of events
+const surveyWaitMs = 500; // for the other members, before a poll is recorded without them
 const silenceMs = 2000; // after which a stream may come from a node that is frozen
 const pastMs = 60_000; // what is shown of the time before the page was opened
 
@@ -61,6 +63,13 @@ const reportedByOthers = (e) => e.kind === "node" && e.role === undefined && !e.
 /** The node that has a fault in its memory. All nodes have a partition. @param {import("./events.js").Event} e */
 const injector = ({ fault }) => fault?.link?.[0] || fault?.disk;
 
+/**
+ * Reports whether a status comes from a node that is shutting down. Such a node has forgotten its
+ * leader, so its status is no news of the cluster.
+ * @param {Reply} r
+ */
+const isClosed = (r) => r.status === 200 && r.body.reason === "the node was closed";
+
 const noNode = "The page can reach no node. It reconnects when one is back.";
 
 export class Live {
@@ -78,6 +87,7 @@ export class Live {
     /** @type {any} */
     this.status = null;
     this.availability = new Availability();
+    this.survey = new Survey(changed);
     this.changed = changed;
     this.check = new Check(call, changed);
     this.role = "admin"; // of the token; a node without tokens allows everything
@@ -92,6 +102,7 @@ export class Live {
     this.timers = [
       setInterval(() => this.recall(), 2000),
       setInterval(() => this.checkStream(), 500),
+      setInterval(() => this.polling || this.updateSurvey(), 250),
     ];
     this.ask().then(() => this.poll());
   }
@@ -137,6 +148,17 @@ export class Live {
     findNode();
   }
 
+  /** Has the other members asked for as long as the node in use has no leader with a majority. */
+  updateSurvey() {
+    const { status } = this;
+    if (!status) return null;
+    const streamed = this.recording.states.get(status.node_id)?.at(-1);
+    const hasLeader = this.polling
+      ? status.leader_id && (status.role !== "leader" || reachesMajority(status))
+      : !streamed || streamed.leader;
+    return this.survey.update(status, !hasLeader && !this.trouble);
+  }
+
   /** Reports whether the token has a role, or a higher one. @param {string} role */
   may(role) {
     return includes(this.role, role);
@@ -160,14 +182,26 @@ export class Live {
   async poll() {
     while (!this.closed && this.polling) {
       const r = await call("GET", "v1/status", undefined, { "Drystone-Timeout": "2s" });
-      const listed = r.status === 200 ? await this.availability.membersFor(r.body) : [];
+      if (!isClosed(r)) await this.recordStatus(r);
+      else if (!(await findNode(true))) this.disconnect();
       if (!this.polling) return;
-      this.learn(r);
-      if (r.status === 0) this.disconnect();
-      else this.trouble = failure(r);
-      if (r.status === 200) for (const e of eventsOf(r.body, Date.now(), listed)) this.record(e);
       await new Promise((done) => setTimeout(done, pollMs));
     }
+  }
+
+  /** Records the reply to one poll, unless the stream has begun meanwhile. @param {Reply} r */
+  async recordStatus(r) {
+    const listed = r.status === 200 ? await this.availability.membersFor(r.body) : [];
+    if (!this.polling) return;
+    this.learn(r);
+    if (r.status === 0) this.disconnect();
+    else this.trouble = failure(r);
+    // Until the other members respond, the header would report only that this node has no leader.
+    const round = this.updateSurvey();
+    if (round && !this.survey.findings)
+      await Promise.race([round, new Promise((done) => setTimeout(done, surveyWaitMs))]);
+    if (!this.polling || r.status !== 200) return;
+    for (const e of eventsOf(r.body, Date.now(), listed)) this.record(e);
   }
 
   /**

@@ -52,6 +52,7 @@ export function eventsOf(status, at, listed = []) {
     leader: status.leader_id,
     members,
     ...(m.id === status.leader_id && availability),
+    ...(m.id === status.node_id && { health: status.health, reason: status.reason }),
     ...(isUnknown(status, m) && { health: "unknown" }),
   }));
 }

@@ -3,6 +3,7 @@ import { failedOver, pageOf } from "./api.js";
 import { html } from "./html.js";
 import { repaint } from "./flights.js";
 import { Live } from "./live.js";
+import { liveVerdict } from "./liveverdict.js";
 import { useToken } from "./login.js";
 import { RuleRecording } from "./rules.js";
 import { isSite } from "./site.js";
@@ -34,6 +35,7 @@ export function Top({ app }) {
     tone: /** @type {const} */ ("bad"),
     head: "Disconnected from the cluster",
     rest: source.trouble,
+    offersOthers: true,
   };
   const check = source instanceof Live ? source.check : null;
   const wrong = {
@@ -43,6 +45,7 @@ export function Top({ app }) {
   };
   const locked = source instanceof Live &&
     source.locked && { tone: /** @type {const} */ ("wait"), head: "A token is required", rest: "" };
+  /** @type {import("./verdict.js").Verdict} */
   const v = locked
     ? locked
     : source.trouble
@@ -51,7 +54,7 @@ export function Top({ app }) {
         ? wrong
         : source instanceof RuleRecording
           ? source.verdict(app.player.at)
-          : verdict(app.view === "raft" ? app.scene : app.now, !!lesson);
+          : clusterVerdict(app);
   const choose = () => {
     const input = Object.assign(document.createElement("input"), {
       type: "file",
@@ -64,7 +67,7 @@ export function Top({ app }) {
     ${brand}
     <${Navigation} app=${app} />
     <div class=${`verdict ${v.tone}`} role="status"><b aria-hidden="true">${signs[v.tone]}</b>
-      <h1>${v.head}</h1><p>${v.rest}${source.trouble ? others(source) : check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
+      <h1>${v.head}</h1><p>${v.rest}${v.offersOthers && others(source)}${!source.trouble && check && v !== wrong && check.run > 0 && html`<span aria-live="off"> ${String(check)}.</span>`}</p></div>
     <div class="source">
       ${kind}
       ${source instanceof Live && failedOver() && source.status && html`<span class="what" title="The node that served this page went away">via ${name(source.status.node_id)}</span>`}
@@ -87,6 +90,15 @@ export function Top({ app }) {
         app.draw();
       }} aria-label="Help" title="Help ( ? )">?</button>
     </div>`;
+}
+
+/** Returns the verdict on the moment that the view shows. @param {App} app */
+function clusterVerdict(app) {
+  const { source } = app;
+  const scene = app.view === "raft" ? app.scene : app.now;
+  if (app.memory.lesson?.lesson) return verdict(scene, true);
+  const isPresent = source instanceof Live && scene === app.now;
+  return isPresent ? liveVerdict(source, scene) : verdict(scene);
 }
 
 /** @param {App} app */

@@ -4,6 +4,14 @@ import { disturbed } from "./scene.js";
 
 /** @typedef {import("./scene.js").Scene} Scene */
 
+/**
+ * @typedef {Object} Verdict
+ * @property {"good"|"warn"|"bad"|"wait"} tone
+ * @property {string} head
+ * @property {string} rest
+ * @property {boolean} [offersOthers] the page may work better at another node
+ */
+
 /** @param {number} n */
 export const name = (n) => `n${n}`;
 
@@ -19,12 +27,61 @@ const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 const formatTolerance = (spare, degraded) =>
   `Tolerates ${numbers[spare] || spare} ${degraded ? "more " : ""}${spare === 1 ? "failure" : "failures"}.`;
 
+/** @type {(responding:number, voters:number, majority:number)=>Verdict} */
+export const tooFewNodes = (responding, voters, majority) => ({
+  tone: "bad",
+  head: "No writes: too few nodes",
+  rest: `${responding} of ${voters} nodes respond; ${majority} are needed to elect a leader.`,
+});
+
+/** @type {(responding:number, voters:number, majority:number)=>Verdict} */
+export const noMajorityConnected = (responding, voters, majority) => ({
+  tone: "bad",
+  head: "No writes: no side has a majority",
+  rest: `${responding} of ${voters} nodes are running, but ${majority} must reach each other to elect a leader.`,
+});
+
 /**
  * @param {Scene} s
  * @param {boolean} [inLesson] a lesson pauses at one event, and the leader reports its voters' availability a moment later
- * @returns {{tone:"good"|"warn"|"bad"|"wait", head:string, rest:string}}
+ * @returns {Verdict}
  */
 export function verdict(s, inLesson = false) {
+  const quorum = quorumVerdict(s, inLesson);
+  const shortage = s.leader && quorum.tone !== "bad" && quorum.tone !== "wait" && shortageOf(s);
+  if (!shortage) return quorum;
+  return {
+    tone: "warn",
+    head: shortage.head,
+    rest: `${shortage.effect} ${quorum.head}. ${quorum.rest}`,
+  };
+}
+
+/**
+ * Describes a lack of space for which voters refuse writes, or returns null.
+ * @param {Scene} s
+ */
+function shortageOf(s) {
+  const voters = s.nodes.filter((n) => n.life === "up" && s.voters.includes(n.id));
+  const having = (/** @type {string} */ health) => voters.filter((n) => n.state.health === health);
+  const list = (/** @type {typeof voters} */ nodes) => names(nodes.map((n) => n.id));
+  const disks = having("disk_full");
+  const memories = having("memory_full");
+  // An event has only the reason to distinguish the quota from a full heap.
+  if (memories.some((n) => n.state.reason?.includes("has reached max_data_bytes")))
+    return { head: "The data has reached its quota", effect: "Writes that add data are refused." };
+  if (disks.length > 0)
+    return { head: `Disk full on ${list(disks)}`, effect: "Writes may be refused there." };
+  if (memories.length > 0)
+    return { head: `Memory full on ${list(memories)}`, effect: "Writes may be refused there." };
+  return null;
+}
+
+/**
+ * Judges a cluster by its leader, and by the voters that respond.
+ * @type {(s:Scene, inLesson:boolean)=>Verdict}
+ */
+function quorumVerdict(s, inLesson) {
   if (s.nodes.length === 0) return { tone: "wait", head: "Waiting for the first event", rest: "" };
   if (s.unheard > silentMs) {
     return {
@@ -106,13 +163,9 @@ export function verdict(s, inLesson = false) {
     };
   }
   const stand = s.nodes.filter((n) => n.life === "up" && /candidate/.test(n.state.role || ""));
-  if (answer.length < majority) {
-    return {
-      tone: "bad",
-      head: "No writes: too few nodes",
-      rest: `${count}; ${majority} are needed to elect a leader.`,
-    };
-  }
+  if (answer.length < majority) return tooFewNodes(answer.length, s.voters.length, majority);
+  if (largestSide(s, [...answer, ...silent]) < majority)
+    return noMajorityConnected(answer.length, s.voters.length, majority);
   if (stand.length) {
     const verb = stand.length === 1 ? "is" : "are";
     return {
@@ -126,6 +179,18 @@ export function verdict(s, inLesson = false) {
     head: "No leader yet",
     rest: "The first node whose election timer expires starts an election.",
   };
+}
+
+/**
+ * Returns the most votes that any of some voters could get over the links that no fault has cut.
+ * @type {(s:Scene, voters:number[])=>number}
+ */
+function largestSide(s, voters) {
+  const cut = disturbed(s).filter(([, , isCut]) => isCut);
+  /** @type {(a:number, b:number)=>boolean} */
+  const linked = (a, b) =>
+    !cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a));
+  return Math.max(...voters.map((a) => voters.filter((b) => linked(a, b)).length));
 }
 
 /**
