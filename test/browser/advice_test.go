@@ -102,13 +102,16 @@ func TestAdviceOnMembers(t *testing.T) {
 	p.picture("outage.png", "")
 }
 
-// A failing backup has an action, and a quota that refuses writes is in the header of each view.
+// A failing backup has an action, and the header warns of a disk or a quota that refuses writes.
 func TestAdviceOnBackupAndQuota(t *testing.T) {
 	t.Parallel()
 	folder := filepath.Join(t.TempDir(), "backups")
 	c := proc.Start(t, proc.Options{Flags: []string{"--backup-to", folder}})
 	p := open(t, c.Followers()[0].URL()+"/#cluster", 1280, 800)
 	p.header("good", tolerant)
+	p.editReplies(`(body) => (body.health = "disk_full")`)
+	p.showsVerdict("warn", "Disk full on n")
+	p.editReplies(`() => {}`)
 	p.says("ago, by n")
 
 	store := connect(t, c.URLs()...)
