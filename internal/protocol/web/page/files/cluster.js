@@ -1,4 +1,5 @@
 // The view Cluster: each member with its limits and its warnings.
+import { url } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may } from "./listing.js";
 import { Live } from "./live.js";
@@ -42,20 +43,24 @@ function Warnings({ problems, members }) {
 }
 
 /**
- * Returns the path of the members' statuses. A node that is cut off may reach no other member, so
- * the page then asks the leader.
+ * Returns the URL of the leader's page if the node in use is cut off, and "" otherwise. Such a node
+ * may reach no other member, so the page then asks the leader for the members' statuses.
  * @param {App} app
  */
-function membersPath({ source }) {
-  const leaderURL = source instanceof Live ? source.survey.findings?.leaderURL : "";
-  return `${leaderURL || ""}v1/status/members`;
-}
+const leaderPage = ({ source }) =>
+  (source instanceof Live && source.survey.findings?.leaderURL) || "";
+
+/** During an upgrade, the page may have moved to a node of another release. @param {{page:string}} p */
+const OtherRelease = ({ page }) =>
+  html`<p class="card">This page now uses a node that runs another release.
+    <a href=${page}>Open that node's dashboard</a> to see the members.</p>`;
 
 /** @param {{app:App}} p */
 export function Cluster({ app }) {
   return loaded(
-    load(app, "members", membersPath(app), 2000),
-    (/** @type {{members:Report[], problems:Problem[]}} */ { members, problems }) => {
+    load(app, "members", `${leaderPage(app)}v1/status/members`, 2000),
+    (/** @type {{members:Report[], problems?:Problem[]}} */ { members, problems }) => {
+      if (!problems) return html`<${OtherRelease} page=${url(`${leaderPage(app)}#cluster`)} />`;
       const all = members
         .flatMap((m) => m.status || [])
         .sort(
