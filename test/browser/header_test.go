@@ -44,7 +44,7 @@ func TestHeaderCountsAvailableVoters(t *testing.T) {
 			p.view([]string{"data", "queues", "cluster"}[i])
 			p.editReplies(fmt.Sprintf(`({ members }) => {
 				if (members[%d].availability) members[%[1]d].availability = %q }`, i, cause))
-			p.header("warn", fmt.Sprintf("All 3 nodes respond. But n%d would not help a write now. "+
+			p.header("warn", fmt.Sprintf("All 3 nodes respond, but n%d cannot acknowledge writes now. "+
 				"One more failure stops writes.", i+1))
 		}
 		p.close()

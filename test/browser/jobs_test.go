@@ -243,4 +243,5 @@ func TestFoundJobActions(t *testing.T) {
 	}
 	p.press(".list", "abandoned")
 	p.says("Jobs are waiting, but none is reserved, and none was done")
+	p.says("Check that this queue’s workers are running")
 }

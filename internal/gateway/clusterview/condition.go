@@ -95,6 +95,10 @@ func formatCause(n *Node, c Condition) string {
 		cause := strings.TrimSuffix(n.Error, ".")
 		return fmt.Sprintf("the status of node %d could not be read (%s)", n.ID, cause)
 	}
+	if c == Lagging && n.Status != nil && n.Status.Health == api.HealthDiskStalled {
+		// The leader's "is catching up" would suggest that waiting helps.
+		return fmt.Sprintf("node %d is falling behind, because %s", n.ID, n.Status.Reason)
+	}
 	var clauses []string
 	if n.Availability != "" && n.Availability != api.VoterAvailable {
 		own := health.Availabilities{raft.NodeID(n.ID): n.Availability}

@@ -136,7 +136,7 @@ function Member({ app, report: { id, condition, status: s }, cluster }) {
           ],
           [
             "disk",
-            `log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`,
+            `${s.health === "disk_stalled" ? "stalled, " : ""}log ${size(s.wal_bytes)}${s.disk_free_bytes === undefined ? "" : `, ${size(s.disk_free_bytes)} free`}`,
           ],
         ]
       : []),

@@ -140,7 +140,7 @@ function quorumVerdict(s, inLesson) {
       return {
         tone: "warn",
         head,
-        rest: `${all}. But ${names(unavailable)} would not help a write now. ${outlook}`,
+        rest: `${all}, but ${names(unavailable)} cannot acknowledge writes now. ${outlook}`,
       };
     }
     if (spare === 0) {
