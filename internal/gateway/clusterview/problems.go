@@ -20,6 +20,9 @@ type Problem struct {
 // first, then the conditions of members, and then their warnings. Call Judge first.
 func (o *View) Problems(op Operator) []Problem {
 	steps := o.adviseCluster(op)
+	if o.mayBeCutOff() && !op.IsDev { // the nodes of a dev cluster share one machine
+		return append([]Problem{o.minorityProblem(steps)}, o.otherProblems()...)
+	}
 	var ofMembers []Problem
 	if o.Verdict == "ok" || o.Verdict == "degraded" { // any other verdict's reason covers all members
 		ofMembers = o.memberProblems()
@@ -41,7 +44,39 @@ func (o *View) Problems(op Operator) []Problem {
 		problems = append(problems, Problem{[]uint64{}, o.Reason, joinSteps(steps)})
 	}
 	problems = append(problems, ofMembers...)
-	problems = append(problems, o.warningProblems()...)
+	return append(problems, o.otherProblems()...)
+}
+
+// mayBeCutOff reports whether the voters that the observer misses are a majority. The observer is
+// then unable to distinguish an outage from a partition, on whose other side they have a leader.
+func (o *View) mayBeCutOff() bool {
+	var voters, down int
+	for _, n := range o.Nodes {
+		if n.Voter {
+			voters++
+		}
+		if n.Voter && n.isDown() {
+			down++
+		}
+	}
+	return o.Verdict == "no_leader" && down > voters/2
+}
+
+// minorityProblem returns the cluster's problem if mayBeCutOff holds. The steps for an outage are
+// conditional, because restarting the other side of a partition would stop its writes.
+func (o *View) minorityProblem(outageSteps []step) Problem {
+	return Problem{
+		Nodes: []uint64{},
+		Cause: "as seen from this node, " + o.Reason,
+		Next: "This node may only be cut off, so first check the status at an unreachable node. If " +
+			"that node has a leader, restart nothing, and repair the network. Otherwise follow these " +
+			"steps. " + joinSteps(outageSteps),
+	}
+}
+
+// otherProblems returns the problems that do not depend on the verdict.
+func (o *View) otherProblems() []Problem {
+	problems := o.warningProblems()
 	for _, cause := range []string{o.tokensWarning(), o.oldClusterWarning()} {
 		if cause != "" {
 			problems = append(problems, Problem{Nodes: []uint64{}, Cause: cause})

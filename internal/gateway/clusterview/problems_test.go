@@ -79,6 +79,13 @@ func TestProblemsBlameTheRightMember(t *testing.T) {
 				setHealth(n, api.HealthNoLeader, alone)
 			}
 		}, "[no_leader no_leader no_leader]", []string{"[] No node reaches a majority"}},
+		"the observer reaches no other node": {func(n []Node) {
+			miss(n[1], 1)
+			miss(n[1], 3)
+			setHealth(n[1], api.HealthNoLeader, alone)
+			n[0] = Node{ID: 1}
+			n[2] = Node{ID: 3}
+		}, "[unreachable no_leader unreachable]", []string{"[] This node may only be cut off"}},
 		"the data is at its quota": {func(n []Node) {
 			for _, n := range n {
 				setHealth(n, api.HealthMemoryFull, "full")
