@@ -19,6 +19,15 @@ type Operator struct {
 	Program string // the executable, quoted for a shell
 	Command string // the command line up to the subcommand, with any flags that reach the cluster
 	IsDev   bool   // `drystone dev` runs the cluster
+	DevDir  string // the directory of that cluster; "" if the reader's commands use it by default
+}
+
+// devCommand returns a quoted subcommand of `drystone dev` for the operator's cluster.
+func (op Operator) devCommand(arguments string) string {
+	if op.DevDir != "" {
+		arguments += " --dir " + words.Shell(op.DevDir)
+	}
+	return "`" + op.Program + " dev " + arguments + "`"
 }
 
 // step is one piece of advice.
@@ -182,10 +191,10 @@ func adviseRestart(unreachable []uint64, missing int, op Operator) string {
 	}
 	var commands []string
 	for _, id := range unreachable {
-		commands = append(commands, fmt.Sprintf("`%s dev start %d`", op.Program, id))
+		commands = append(commands, op.devCommand(fmt.Sprintf("start %d", id)))
 	}
-	return "Run " + words.List(commands) + "." + enough + " If a node exits again, `" + op.Program +
-		" dev status` shows why."
+	return "Run " + words.List(commands) + "." + enough + " If a node exits again, " +
+		op.devCommand("status") + " shows why."
 }
 
 // adviseExpected returns the advice for nodes that have yet to join, if there are any.

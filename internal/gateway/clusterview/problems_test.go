@@ -123,3 +123,17 @@ func TestProblemsBlameTheRightMember(t *testing.T) {
 		}
 	}
 }
+
+// The reader of a page may be in any directory, where another dev cluster may be the default.
+func TestProblemsNameTheDevDirectory(t *testing.T) {
+	nodes := threeVoters()
+	miss(nodes[0], 3)
+	nodes[2] = Node{ID: 3}
+	op := Operator{Program: "drystone", Command: "drystone", IsDev: true, DevDir: "/second"}
+	next := Collect(nodes).Problems(op)[0].Next
+	for _, want := range []string{"dev start 3 --dir /second`", "dev status --dir /second`"} {
+		if !strings.Contains(next, want) {
+			t.Errorf("the advice %q lacks %q", next, want)
+		}
+	}
+}

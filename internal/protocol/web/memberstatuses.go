@@ -87,8 +87,9 @@ func viewOf(reports []memberReport) *clusterview.View {
 func (x *Exchange) problems(view *clusterview.View, own *api.Status) []clusterview.Problem {
 	app := x.api.gateway.Application()
 	program := cmp.Or(app.Name, "drystone")
+	devDir := own.Flags["dev"]
 	problems := view.Problems(clusterview.Operator{
-		Program: program, Command: program, IsDev: own.Flags["dev"] != "",
+		Program: program, Command: program, IsDev: devDir != "", DevDir: devDir,
 	})
 	for i, p := range problems {
 		problems[i].Cause = words.OfProgram(program, p.Cause, app.OperationNames()...)
