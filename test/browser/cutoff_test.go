@@ -125,3 +125,16 @@ func TestHeaderWhileOwnNodeStops(t *testing.T) {
 		c.WaitReady()
 	}
 }
+
+// The header of a node that was removed does not pass for that of a member.
+func TestHeaderOfRemovedNode(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, proc.Options{})
+	own := c.Followers()[0]
+	// The members refuse this page after the removal. Under another name, it asks only its own node.
+	p := open(t, strings.Replace(own.URL(), "127.0.0.1", "localhost", 1)+"/#cluster", 1280, 800)
+	p.header("good", tolerant)
+	administer(t, c.WaitLeader(), "DELETE", fmt.Sprint("/v1/members/", own.ID), "")
+	p.showsVerdict("warn", fmt.Sprintf("n%d is not a member, and n", own.ID))
+	p.says(fmt.Sprintf("This page uses n%d, where writes fail.", own.ID))
+}

@@ -15,10 +15,6 @@ function verdictOf(status) {
   return verdict(sceneAt(recording, 1, 0));
 }
 
-/** Reports whether a leader misses a member. @type {(leader:any, id:number)=>boolean} */
-const misses = (leader, id) =>
-  leader.members.some((/** @type {any} */ m) => m.id === id && !m.responding);
-
 /**
  * @param {import("./live.js").Live} source
  * @param {import("./scene.js").Scene} scene
@@ -32,11 +28,13 @@ export function liveVerdict({ survey, status: own }, scene) {
     const { leader } = findings;
     const cluster = verdictOf(leader);
     const isRunning = findings.statuses.some((s) => s.node_id === own.node_id);
+    const member = leader.members.find((/** @type {any} */ m) => m.id === own.node_id);
     // After an election, the node in use may merely not have heard from the new leader yet.
-    if (!isRunning || !misses(leader, own.node_id)) return cluster;
+    if (!isRunning || member?.responding) return cluster;
+    const state = member ? "cut off" : "not a member";
     return {
       tone: "warn",
-      head: `${name(own.node_id)} is cut off, and ${name(leader.node_id)} leads`,
+      head: `${name(own.node_id)} is ${state}, and ${name(leader.node_id)} leads`,
       rest: `This page uses ${name(own.node_id)}, where writes fail. ${cluster.rest}`,
       offersOthers: true,
     };
