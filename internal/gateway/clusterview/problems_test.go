@@ -86,6 +86,19 @@ func TestProblemsBlameTheRightMember(t *testing.T) {
 			n[0] = Node{ID: 1}
 			n[2] = Node{ID: 3}
 		}, "[unreachable no_leader unreachable]", []string{"[] This node may only be cut off"}},
+		"the observer reaches a majority, which has no leader yet": {func(n []Node) {
+			n[0] = Node{ID: 1}
+			for _, n := range n[1:] {
+				setHealth(n, api.HealthNoLeader, "no leader")
+				n.Status.Members[0].Responding = false
+			}
+		}, "[unreachable no_leader no_leader]", []string{"[] Restart node 1"}},
+		"a follower is stopping": {func(n []Node) {
+			n[0].Status.Members[2].Availability = api.VoterStopping
+		}, "[ok ok stopping]", []string{"[3] Stop no other node until node 3 is back"}},
+		"a follower does not hear the leader": {func(n []Node) {
+			setHealth(n[2], api.HealthNoLeader, alone)
+		}, "[ok ok cut_off]", []string{"[3] If node 3 does not answer"}},
 		"the data is at its quota": {func(n []Node) {
 			for _, n := range n {
 				setHealth(n, api.HealthMemoryFull, "full")
