@@ -163,7 +163,7 @@ func TestQueueList(t *testing.T) {
 		p.wait("warning in the card", `/Jobs are waiting, but/.test(
 			document.querySelector(".detail .warning")?.innerText)`)
 		p.holds("single age", `document.querySelector(".detail").innerText.includes(
-			"has waited " + document.querySelector(".chosen td:last-child").innerText + ".")`)
+			"has waited " + document.querySelector(".chosen td:last-child").innerText + ",")`)
 	})
 
 	run("order, page and search survive a reload", func(p *tab) {

@@ -193,8 +193,8 @@ func adviseRestart(unreachable []uint64, missing int, op Operator) string {
 	for _, id := range unreachable {
 		commands = append(commands, op.devCommand(fmt.Sprintf("start %d", id)))
 	}
-	return "Run " + words.List(commands) + "." + enough + " If a node exits again, " +
-		op.devCommand("status") + " shows why."
+	return "Run " + words.List(commands) + "." + enough + " If that does not help, " +
+		op.devCommand("status") + " shows whether a node is paused, or why it has exited."
 }
 
 // adviseExpected returns the advice for nodes that have yet to join, if there are any.

@@ -88,8 +88,15 @@ func (x *Exchange) problems(view *clusterview.View, own *api.Status) []clustervi
 	app := x.api.gateway.Application()
 	program := cmp.Or(app.Name, "drystone")
 	devDir := own.Flags["dev"]
+	// Without an address, a pasted command would act on the reader's default cluster.
+	command := program
+	for _, m := range own.Members {
+		if m.ID == own.NodeID && m.HTTP != "" {
+			command += " --endpoints " + words.Shell(x.nodeURL(m.HTTP))
+		}
+	}
 	problems := view.Problems(clusterview.Operator{
-		Program: program, Command: program, IsDev: devDir != "", DevDir: devDir,
+		Program: program, Command: command, IsDev: devDir != "", DevDir: devDir,
 	})
 	for i, p := range problems {
 		problems[i].Cause = words.OfProgram(program, p.Cause, app.OperationNames()...)
