@@ -2,9 +2,8 @@
 import { failure } from "./api.js";
 import { Refusal } from "./confirm.js";
 import { html } from "./html.js";
-import { load, write } from "./listing.js";
+import { write } from "./listing.js";
 import { pathOf } from "./names.js";
-import { refreshMs } from "./queuerows.js";
 import { readQueue, showWait } from "./queuewrite.js";
 import { isAtConcurrency } from "./rates.js";
 import { number, plural, timeSpan } from "./text.js";
@@ -110,14 +109,6 @@ export function LimitWarning({ limit }) {
 }
 
 /**
- * Returns the limit and the count of parked jobs of a stack in database 0. Both are missing while the
- * request is pending or fails, so that a confirmation never waits for its warning.
- * @type {(app:App, name:string)=>{limit?:Limit, parked?:number}}
- */
-export const loadStack = (app, name) =>
-  load(app, "limit", pathOf("stacks", name), refreshMs)?.body || {};
-
-/**
  * Returns the draft of a queue's open form. It is part of the card's state, and ends with that.
  * @type {(app:App, row:Queue)=>LimitDraft|undefined}
  */
@@ -186,7 +177,8 @@ async function replaceLimit(app, name, draft, limit) {
   try {
     const current = (await readQueue(app, name))?.limit || noLimit;
     const change = describeLimitChange(draft.base, current);
-    if (change) {
+    // A limit that is already the wanted one may come from a save whose reply was lost.
+    if (change && describeLimitChange(current, limit)) {
       rebase(draft, current);
       return `Nothing was changed. ${change} The form now has that, with your own edits. Check it, and try again.`;
     }
