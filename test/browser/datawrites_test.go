@@ -133,6 +133,8 @@ func TestData(t *testing.T) {
 		{"DeleteKeyAsksAgain", testDeleteKeyAsksAgain},
 		{"DeleteObjectAsksAgain", testDeleteObjectAsksAgain},
 		{"DeleteObjectSendsCondition", testDeleteObjectSendsCondition},
+		{"DeleteBusyKey", testDeleteBusyKey},
+		{"DeleteBusyObject", testDeleteBusyObject},
 		{"DraftIsKept", testDraftIsKept},
 		{"SpacesInNames", testSpacesInNames},
 		{"ExportUsesTypedPrefix", testExportUsesTypedPrefix},

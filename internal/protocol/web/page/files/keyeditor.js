@@ -16,6 +16,7 @@ import {
 } from "./keyversion.js";
 import { Detail, may, write } from "./listing.js";
 import { pathOf } from "./names.js";
+import { ArrivalConsent } from "./queuewrite.js";
 import { shown, size } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -169,6 +170,7 @@ export class Editor {
   /** Deletes the key after a question, and reports whether it has. */
   async remove() {
     await this.resolve();
+    const changes = new ArrivalConsent();
     const isDeleted = await confirmCurrent(this.app, {
       title: "Delete the key",
       state: this.base || absent,
@@ -179,10 +181,17 @@ export class Editor {
         return current;
       },
       describe: (version) =>
-        html`${shown(this.name)} and its value will be gone for good. ${describeVersion(version)}`,
-      compare: compareVersions,
+        html`${shown(this.name)} and its value will be gone for good. ${describeVersion(version)}
+          ${changes.checkbox("Delete it even if it changes again")}`,
+      compare: (old, current) => {
+        const change = changes.isGiven ? "" : compareVersions(old, current);
+        changes.isOffered ||= change !== "";
+        return change;
+      },
       send: async (version) => {
-        const reply = await deleteKey(this.app, this.name, version);
+        const reply = await (changes.isGiven
+          ? write(this.app, "DELETE", pathOf("kv", this.name))
+          : deleteKey(this.app, this.name, version));
         if (isConflict(reply)) return conflict;
         if (failure(reply)) throw new Error(failure(reply));
         return true;

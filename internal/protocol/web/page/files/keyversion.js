@@ -29,6 +29,9 @@ export function versionOf(revision, bytes, ttl) {
 
 export const absent = versionOf("", new Uint8Array(), "");
 
+/** The key has changed during every attempt to read it. */
+export class BusyKey extends Refusal {}
+
 /**
  * Reads the value and the TTL of one revision.
  * @type {(app:App, name:string)=>Promise<Version>}
@@ -47,7 +50,7 @@ export async function readKey(app, name) {
     const ttl = ms === undefined ? "" : `${Math.max(1, Math.ceil(ms / 1000))}s`;
     return versionOf(row.revision, value.bytes || absent.bytes, ttl);
   }
-  throw new Refusal("This key changes too often to be edited here.");
+  throw new BusyKey("This key changes too often to be edited here. “All types” can delete it.");
 }
 
 /** Returns the header that makes a write apply only to this version. @param {Version} version */

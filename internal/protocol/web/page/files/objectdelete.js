@@ -4,6 +4,7 @@ import { failure } from "./api.js";
 import { confirmCurrent, conflict, readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import {
+  BusyKey,
   compareVersions,
   deleteKey,
   describeVersion,
@@ -14,7 +15,8 @@ import {
 import { refresh, write } from "./listing.js";
 import { base64Name, pathOf } from "./names.js";
 import { amount, types } from "./objecttypes.js";
-import { LimitWarning } from "./queuelimit.js";
+import { describeLimitChange, LimitWarning } from "./queuelimit.js";
+import { ArrivalConsent } from "./queuewrite.js";
 import { decoded, plural, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -57,9 +59,13 @@ async function read(app, { db, name, type, offset }) {
     return { ...body, stack: (await readNow(app, pathOf("stacks", name))).body };
   }
   if (db === 0 && type === "string") {
-    const key = await readKey(app, name);
-    if (!key.revision) throw gone;
-    return { ...body, key };
+    try {
+      const key = await readKey(app, name);
+      if (!key.revision) throw gone;
+      return { ...body, key };
+    } catch (error) {
+      if (!(error instanceof BusyKey)) throw error; // a busy key is compared like any other object
+    }
   }
   return body;
 }
@@ -99,13 +105,24 @@ function compare(old, current) {
   return differ(old.stack, current.stack) ? "Another client has changed the queue." : "";
 }
 
+/** Returns a sentence if a list has a new pause or limit, or "". @type {(old:State, current:State)=>string} */
+function compareSettings({ stack: before }, { stack: now }) {
+  if (now?.paused && !before.paused) return "Another client has paused the queue.";
+  return now?.limit ? describeLimitChange(before.limit, now.limit) : "";
+}
+
+/** @type {(app:App, target:Target)=>Promise<import("./api.js").Reply>} */
+const sendWithoutCondition = (app, { db, name }) =>
+  write(app, "DELETE", pathOf("objects", name, `?db=${db}`));
+
 /**
  * Sends the request, with a condition if the store has one.
  * @type {(app:App, target:Target, state:State)=>Promise<import("./api.js").Reply>}
  */
-function send(app, { db, name }, { key, stack, size }) {
+function send(app, target, { key, stack, size }) {
+  const { name } = target;
   if (key) return deleteKey(app, name, key);
-  if (!stack) return write(app, "DELETE", pathOf("objects", name, `?db=${db}`));
+  if (!stack) return sendWithoutCondition(app, target);
   const subject = { stack: base64Name(name), name_encoding: "base64" };
   return write(app, "POST", "v1/txn", {
     if: [{ ...subject, size }],
@@ -118,12 +135,22 @@ function send(app, { db, name }, { key, stack, size }) {
  * @type {(app:App, target:Target)=>Promise<boolean>}
  */
 export async function deleteObject(app, target) {
+  const changes = new ArrivalConsent();
   const reply = await confirmCurrent(app, {
     title: `Delete the ${types[target.type].title}`,
     read: () => read(app, target),
-    describe: (state) => describe(target, state),
-    compare,
+    describe: (state) => [
+      describe(target, state),
+      changes.checkbox("Delete it even if its content changes again"),
+    ],
+    compare: (old, current) => {
+      if (changes.isGiven) return compareSettings(old, current);
+      const change = compare(old, current);
+      changes.isOffered ||= change !== "";
+      return change;
+    },
     send: async (state) => {
+      if (changes.isGiven) return sendWithoutCondition(app, target);
       const r = await send(app, target, state);
       return isConflict(r) || r.body?.succeeded === false ? conflict : r;
     },

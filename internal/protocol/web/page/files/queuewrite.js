@@ -78,8 +78,8 @@ export function stackField(name) {
 }
 
 /**
- * The user's consent to destroy jobs that a dialog has not counted. Without it, a queue that
- * producers still push to would ask again for ever. The dialog offers it once jobs have arrived.
+ * The user's consent to destroy data that a dialog has not shown. Without it, a name that clients
+ * still write to would ask again for ever. The dialog offers it once new data has arrived.
  */
 export class ArrivalConsent {
   isOffered = false;
