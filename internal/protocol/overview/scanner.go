@@ -36,6 +36,8 @@ type Request struct {
 	// LogTime is the leader's log time. The node's own state lags behind it in an idle cluster.
 	LogTime  uint64
 	Deadline time.Time
+	// Abandoned is closed when the caller has left. The request then stops waiting for its turn.
+	Abandoned <-chan struct{}
 }
 
 // Queue is a row of native.ListQueues with its trouble.
@@ -89,6 +91,8 @@ func (s *Scanner) Scan(r Request) (Result, api.Code) {
 func (s *scan) readPages(slot chan struct{}) api.Code {
 	select {
 	case slot <- struct{}{}:
+	case <-s.Abandoned:
+		return api.CodeOverload
 	case <-time.After(time.Until(s.Deadline)):
 		return api.CodeOverload
 	}

@@ -75,3 +75,16 @@ func TestScanWaitsForAnotherScanUntilItsDeadline(t *testing.T) {
 		t.Errorf("got %q, want %q", code, api.CodeOverload)
 	}
 }
+
+func TestScanStopsWaitingWhenItsCallerLeaves(t *testing.T) {
+	t.Parallel()
+	scanner := NewScanner(fakeNode{})
+	scanner.slot <- struct{}{}
+	left := make(chan struct{})
+	close(left)
+	request := firstPage(time.Minute)
+	request.Abandoned = left
+	if _, code := scanner.Scan(request); code == "" || time.Now().After(request.Deadline) {
+		t.Errorf("got %q, want an error before the deadline", code)
+	}
+}

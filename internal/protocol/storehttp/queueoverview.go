@@ -43,6 +43,7 @@ func serveOverview(x *web.Exchange, scanner *overview.Scanner) {
 	}
 	request.LogTime = x.Call.Result.LogTime
 	request.Deadline = x.Call.Deadline()
+	request.Abandoned = x.Request().Context().Done()
 	result, code := scanner.Scan(request)
 	if code != "" {
 		x.Fail(x.Call.Refusal(code))
