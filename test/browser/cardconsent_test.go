@@ -134,6 +134,14 @@ func TestCardDeleteQueueConsent(t *testing.T) {
 		q.answer("The queue has received 1 new job.", "Go back")
 		q.wantCount("jobs", q.describe("").Delayed, 1)
 	})
+	run("popped-and-pushed", func(q cardQueue) {
+		ask(q, 25)
+		q.post("pop", fields{"count": 25})
+		q.push("later", 20, nil)
+		confirm(q)
+		q.answer("Other jobs are waiting now.", "Go back")
+		q.wantCount("jobs", q.describe("").Size, 20)
+	})
 	run("draining", func(q cardQueue) {
 		ask(q, 5)
 		finish(q)

@@ -69,6 +69,8 @@ export async function runBatches(app, action, batches) {
   }
   const { verb, total, done } = progress;
   const outcome = `${verb[0].toUpperCase()}${verb.slice(1)} ${plural(done, "job")}.`;
+  if (done > total)
+    return `${outcome} Of these, ${number(done - total)} had arrived at the last moment.`;
   return done < total ? `${outcome} Other clients had taken ${number(total - done)}.` : outcome;
 }
 

@@ -1,6 +1,6 @@
 // The actions on a whole queue: pause, resume and delete.
 import { failure } from "./api.js";
-import { conflict, Refusal } from "./confirm.js";
+import { conflict, readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import { write } from "./listing.js";
 import { pathOf } from "./names.js";
@@ -73,6 +73,28 @@ function countArrivals(before, now) {
   return Math.max(0, countJobs(now) - countJobs(before) + done + died);
 }
 
+/** A queue's row, the values at both its ends, and the number of items from end to end. @typedef {Queue & {ends:string[], size:number}} Contents */
+
+/** @type {(app:App, name:string)=>Promise<Contents>} */
+async function readContents(app, name) {
+  const row = await readExisting(app, name);
+  const readEnd = (/** @type {string} */ end) =>
+    readNow(app, pathOf("stacks", name, `/items?limit=1&end=${end}`), [404]);
+  const replies = await Promise.all([readEnd("top"), readEnd("bottom")]);
+  const ends = replies.map(({ body }) => body.values?.[0] ?? "");
+  return { ...row, ends, size: replies[0].body.size ?? 0 };
+}
+
+/**
+ * Reports whether pushes have replaced popped jobs, which no count shows. Workers that only drain a
+ * queue change one of its ends, and reduce its size.
+ * @type {(before:Contents, now:Contents)=>boolean}
+ */
+function hasReplacedJobs(before, now) {
+  const changedEnds = now.ends.filter((value, i) => value !== before.ends[i]).length;
+  return now.size > 0 && changedEnds > (now.size < before.size ? 1 : 0);
+}
+
 /** @type {(app:App, row:Queue)=>any} */
 function describeDeletion(app, row) {
   const { name, waiting, reserved = 0, delayed = 0, dead, kept, paused } = row;
@@ -99,20 +121,22 @@ function describeDeletion(app, row) {
 function deleteQueue(app, name, close) {
   const href = location.href;
   const arrivals = new ArrivalConsent();
-  /** @type {(before:Queue, now:Queue)=>string} */
+  /** @type {(before:Contents, now:Contents)=>string} */
   const compare = (before, now) => {
     const jobs = arrivals.isGiven ? 0 : countArrivals(before, now);
     const names = arrivals.isGiven ? 0 : (now.kept || 0) - (before.kept || 0);
-    arrivals.isOffered ||= jobs > 0 || names > 0;
+    const isReplaced = !arrivals.isGiven && jobs === 0 && hasReplacedJobs(before, now);
+    arrivals.isOffered ||= jobs > 0 || names > 0 || isReplaced;
     const changes = [
       jobs > 0 && `The queue has received ${plural(jobs, "new job")}.`,
+      isReplaced && "Other jobs are waiting now.",
       names > 0 && `The number of kept names has risen to ${number(now.kept || 0)}.`,
       now.paused && !before.paused && "Another client has paused the queue.",
       now.limit && describeLimitChange(before.limit, now.limit),
     ];
     return changes.filter(Boolean).join(" ");
   };
-  /** @type {(before:Queue, now:Queue)=>Promise<string|typeof conflict>} */
+  /** @type {(before:Contents, now:Contents)=>Promise<string|typeof conflict>} */
   const send = async (before, now) => {
     const stack = stackField(name);
     const then = ["describe", "delete"].map((step) => ({ do: step, ...stack }));
@@ -120,7 +144,7 @@ function deleteQueue(app, name, close) {
     let reply = await write(app, "POST", "v1/txn", { if: [sameSize], then });
     if (!failure(reply) && !reply.body.succeeded) {
       // The store can test only for an equal size, which busy workers may never leave it.
-      if (compare(before, await readExisting(app, name))) return conflict;
+      if (compare(before, await readContents(app, name))) return conflict;
       reply = await write(app, "POST", "v1/txn", { then });
     }
     if (reply.body.code === "no_such_stack") throw new Refusal("The queue is deleted already.");
@@ -131,7 +155,7 @@ function deleteQueue(app, name, close) {
   };
   return runAction(app, {
     title: "Delete the queue",
-    read: () => readExisting(app, name),
+    read: () => readContents(app, name),
     describe: (row) => [
       describeDeletion(app, row),
       arrivals.isOffered &&
