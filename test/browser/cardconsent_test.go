@@ -136,11 +136,11 @@ func TestCardDeleteQueueConsent(t *testing.T) {
 	})
 	run("popped-and-pushed", func(q cardQueue) {
 		ask(q, 25)
-		q.post("pop", fields{"count": 25})
+		q.post("pop", fields{"count": 24})
 		q.push("later", 20, nil)
 		confirm(q)
-		q.answer("Other jobs are waiting now.", "Go back")
-		q.wantCount("jobs", q.describe("").Size, 20)
+		q.answer("The waiting jobs have changed.", "Go back")
+		q.wantCount("jobs", q.describe("").Size, 21)
 	})
 	run("draining", func(q cardQueue) {
 		ask(q, 5)

@@ -73,7 +73,7 @@ function countArrivals(before, now) {
   return Math.max(0, countJobs(now) - countJobs(before) + done + died);
 }
 
-/** A queue's row, the values at both its ends, and the number of items from end to end. @typedef {Queue & {ends:string[], size:number}} Contents */
+/** A queue's row, and the values at both its ends. @typedef {Queue & {ends:string[]}} Contents */
 
 /** @type {(app:App, name:string)=>Promise<Contents>} */
 async function readContents(app, name) {
@@ -82,18 +82,15 @@ async function readContents(app, name) {
     readNow(app, pathOf("stacks", name, `/items?limit=1&end=${end}`), [404]);
   const replies = await Promise.all([readEnd("top"), readEnd("bottom")]);
   const ends = replies.map(({ body }) => body.values?.[0] ?? "");
-  return { ...row, ends, size: replies[0].body.size ?? 0 };
+  return { ...row, ends };
 }
 
 /**
- * Reports whether pushes have replaced popped jobs, which no count shows. Workers that only drain a
- * queue change one of its ends, and reduce its size.
+ * Reports whether pushes may have replaced popped jobs, which no count shows.
  * @type {(before:Contents, now:Contents)=>boolean}
  */
-function hasReplacedJobs(before, now) {
-  const changedEnds = now.ends.filter((value, i) => value !== before.ends[i]).length;
-  return now.size > 0 && changedEnds > (now.size < before.size ? 1 : 0);
-}
+const hasOtherEnds = (before, now) =>
+  now.waiting > 0 && now.ends.some((value, i) => value !== before.ends[i]);
 
 /** @type {(app:App, row:Queue)=>any} */
 function describeDeletion(app, row) {
@@ -125,11 +122,11 @@ function deleteQueue(app, name, close) {
   const compare = (before, now) => {
     const jobs = arrivals.isGiven ? 0 : countArrivals(before, now);
     const names = arrivals.isGiven ? 0 : (now.kept || 0) - (before.kept || 0);
-    const isReplaced = !arrivals.isGiven && jobs === 0 && hasReplacedJobs(before, now);
+    const isReplaced = !arrivals.isGiven && jobs === 0 && hasOtherEnds(before, now);
     arrivals.isOffered ||= jobs > 0 || names > 0 || isReplaced;
     const changes = [
       jobs > 0 && `The queue has received ${plural(jobs, "new job")}.`,
-      isReplaced && "Other jobs are waiting now.",
+      isReplaced && "The waiting jobs have changed.",
       names > 0 && `The number of kept names has risen to ${number(now.kept || 0)}.`,
       now.paused && !before.paused && "Another client has paused the queue.",
       now.limit && describeLimitChange(before.limit, now.limit),
