@@ -1,7 +1,6 @@
-// Command parcels is the service of TestReleasedRoll14, which builds it with drystone 0.14 and with
-// this tree. The variable TEST_PARCELS_TYPES selects the input type of its write, so one binary
-// stands for several releases of the service. TEST_PARCELS_COMPARE is the interval between the
-// comparisons of the nodes' states.
+// Command parcels is the service of TestReleasedRoll, which builds it with the last release and
+// with this tree. The variable TEST_PARCELS_TYPES selects the input type of its write, so one
+// binary stands for several releases of the service.
 package main
 
 import (
@@ -59,8 +58,6 @@ func send[From any, To destination](d *depot, _ *drystone.Context, p parcel[From
 func main() {
 	app := drystone.New[depot]("parcels")
 	switch types := os.Getenv("TEST_PARCELS_TYPES"); types {
-	case "shared":
-		drystone.Write(app, "send", send[address, address])
 	case "split":
 		drystone.Write(app, "send", send[sender, address])
 	case "nested":
@@ -74,10 +71,6 @@ func main() {
 	drystone.Read(app, "count", func(d *depot, _ *drystone.Context, _ drystone.None) (int, error) {
 		return len(d.Counts), nil
 	})
-	interval, err := time.ParseDuration(os.Getenv("TEST_PARCELS_COMPARE"))
-	if err != nil {
-		log.Fatalf("TEST_PARCELS_COMPARE: %v", err)
-	}
-	application.Of(app).CompareInterval = interval
+	application.Of(app).CompareInterval = 20 * time.Millisecond
 	app.Main()
 }
