@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the tests build the older releases from their commits
+          fetch-depth: 0 # the tests build the last release from its commit
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - id: go
@@ -38,7 +38,7 @@ jobs:
           go-version: 1.26.x
           check-latest: true
           cache: false
-      # Each part builds other packages. drystone-tests has the binaries of older releases.
+      # Each part builds other packages. drystone-tests has the binary of the last release.
       - uses: actions/cache@v4
         with:
           key: ${{ inputs.part }}/${{ steps.go.outputs.go-version }}/${{ hashFiles('**/go.sum') }}

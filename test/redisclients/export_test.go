@@ -14,7 +14,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -75,7 +74,6 @@ func TestExportRoundTrip(t *testing.T) {
 	t.Parallel()
 	slow.Needs(t, "redis-cli")
 	n := proc.Start(t, proc.Options{Nodes: 1, RESP: true}).WaitLeader()
-	n.WaitStatus("groups", func(s api.Status) bool { return s.ClusterVersion >= api.GroupsSince })
 	run := func(input string, args ...string) string {
 		return runWithInput(t, input, proc.Binary(t), append(args, "--endpoints", n.HTTP)...)
 	}
@@ -103,7 +101,7 @@ func TestExportRoundTrip(t *testing.T) {
 	}
 	plain := run("", "export", "--name", "emptied", "--details=false")
 	if strings.Contains(plain, "entries_added") {
-		t.Errorf("release 0.4 cannot import a stream without groups: %s", plain)
+		t.Errorf("an export without details has the counters of a stream: %s", plain)
 	}
 	lines := run("", "export", "--details")
 	must(ours.FlushAll(t.Context()).Result())

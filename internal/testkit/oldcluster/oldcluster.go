@@ -1,8 +1,5 @@
-// Package oldcluster creates clusters at an older cluster version, without an older release.
-//
-// The flag --hold-upgrades alone keeps a new cluster at api.PreviousVersion, which rises with each
-// release. So a test that needs one particular version first calls Found, and then starts its node
-// with that flag.
+// Package oldcluster writes the data directory of a cluster at an older cluster version, without an
+// older release. A node that starts on it raises the version to at least api.MinClusterVersion.
 package oldcluster
 
 import (

@@ -57,9 +57,9 @@ func checkCommit(root, commit string) (remedy string) {
 }
 
 // extractSource writes the files of a commit into dir. It omits the tests and their archives,
-// which are most of the bytes. Other test data stays, because release 0.1 embeds some.
+// which are most of the bytes.
 func extractSource(root, commit, dir string) error {
-	// Releases before 0.9 have no .gitattributes, so the user's settings could convert line endings.
+	// The user's settings must not convert line endings.
 	archive, err := runGit(root, "-c", "core.autocrlf=false", "-c", "core.attributesFile="+os.DevNull,
 		"archive", "--format=tar", commit, "--",
 		":(exclude,glob)**/testdata/**/*.gz", ":(exclude,glob)**/*_test.go")

@@ -43,7 +43,7 @@ func isAsked() bool {
 }
 
 // Nightly skips the test unless `make nightly` runs it, also in CI. It is for tests that only a
-// release needs, such as those of packages and of older releases. A helper may call it.
+// release needs, such as those of packages and of old data. A helper may call it.
 func Nightly(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(nightlyVariable) == "" {

@@ -44,7 +44,7 @@ func TestLargestOfTheSettings(t *testing.T) {
 	o.Flags = append(o.Flags, "--resp-wait", "1m") // so that no request gives up early
 	c := limited{proc.Start(t, o), t}
 	settings := c.Node(1).WaitStatus("the settings", func(s api.Status) bool {
-		return s.Settings.MaxScriptSteps == api.NewClusterSteps && s.ClusterVersion >= api.RefusalsSince
+		return s.Settings.MaxScriptSteps == api.NewClusterSteps
 	}).Settings
 	value := strings.Repeat("v", int(settings.MaxValueBytes)-1024)
 	inReply := max(execution.MaxReplyBytes, settings.MaxReplyBytes()) / len(value)

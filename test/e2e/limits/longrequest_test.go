@@ -35,7 +35,7 @@ func TestLongRequest(t *testing.T) {
 		}
 	}
 	before := c.WaitLeader().WaitStatus("the settings", func(s api.Status) bool {
-		return s.Settings.MaxScriptSteps > api.NewClusterSteps && s.ClusterVersion >= api.RefusalsSince
+		return s.Settings.MaxScriptSteps > api.NewClusterSteps
 	})
 	long, subscriber, blocked := dial(c.Node(1)), dial(c.Node(2)), dial(c.Node(3))
 	subscriber.Do("SUBSCRIBE", "news")

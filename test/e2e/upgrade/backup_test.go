@@ -14,7 +14,7 @@ import (
 func TestBackupReleasedDirectory(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
-	proc.ReleasedData(t, "89072c3", "native", home)
+	proc.ReleasedData(t, proc.Release02, "native", home)
 	identities, _ := filepath.Glob(home + "/*/identity")
 	dir := filepath.Dir(identities[0])
 	lines := strings.Split(strings.TrimSpace(e2e.WantExit(t, 0, "inspect", dir, "--writes")), "\n")

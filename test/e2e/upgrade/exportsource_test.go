@@ -35,7 +35,7 @@ func TestExportReleased(t *testing.T) {
 		}
 		return export
 	}
-	for _, release := range []string{"2caf2db", "89072c3", proc.Release03} {
+	for _, release := range []string{proc.Release01, proc.Release02, proc.Release03} {
 		dir := t.TempDir()
 		proc.ReleasedData(t, release, "native", dir)
 		check(dir, filepath.Join(dir, "node-1"))

@@ -137,6 +137,15 @@ func runShell(t *testing.T, dir string, env []string, script string) (out string
 	return string(text)
 }
 
+func moduleRoot(t *testing.T) string {
+	t.Helper()
+	out, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Dir(strings.TrimSpace(string(out)))
+}
+
 // TestModulePath: `make module` gives the whole tree another path. Every import still leads to a
 // package, and no file keeps the old path.
 func TestModulePath(t *testing.T) {

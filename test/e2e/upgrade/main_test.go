@@ -1,5 +1,6 @@
-// Package upgrade tests compatibility with earlier releases: their data, commands and packages,
-// rolling upgrades and rollbacks, and the leader changes that a rolling restart causes.
+// Package upgrade tests compatibility with the data of every release, and with the commands,
+// packages and nodes of the last one: rolling upgrades, rollbacks, and the leader changes that a
+// rolling restart causes.
 //
 // Flags make the tests longer. In this directory, with TEST_SLOW=1 and TEST_NIGHTLY=1:
 //

@@ -17,18 +17,15 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// TestReleasedExports05: each backup file of release 0.5 has the content that it exported from it.
-func TestReleasedExports05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release05)
+// TestReleasedExports: each backup file has the content that its release exported from it.
+func TestReleasedExports(t *testing.T) {
+	forEachRelease(t, proc.Release05, []string{proc.Release14}, exportsReleased)
 }
 
 func exportsReleased(t *testing.T, release string) {
-	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, release, dir)
 	wantExport(t, dir, "file", "export")
@@ -40,15 +37,13 @@ func exportsReleased(t *testing.T, release string) {
 	wantExport(t, dir, small, small)
 }
 
-// TestReleasedImports05: an empty cluster imports the exports of release 0.5, and then has its
-// data, except for the fields that an export omits.
-func TestReleasedImports05(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release05)
+// TestReleasedImports: an empty cluster imports the exports of a release, and then has its data,
+// except for the fields that an export omits.
+func TestReleasedImports(t *testing.T) {
+	forEachRelease(t, proc.Release05, []string{proc.Release14}, importsReleased)
 }
 
 func importsReleased(t *testing.T, release string) {
-	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)

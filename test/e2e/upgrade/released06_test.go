@@ -12,19 +12,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports06(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release06)
-}
-
-func TestReleasedImports06(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release06)
-}
 
 // expectedV7 is the data that needs cluster version 7. Its strings are as in expectedRedis.
 type expectedV7 struct {

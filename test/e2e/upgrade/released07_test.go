@@ -7,19 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports07(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release07)
-}
-
-func TestReleasedImports07(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release07)
-}
 
 // expectedV8 is the data that needs cluster version 8. Its strings are as in expectedRedis.
 type expectedV8 struct {

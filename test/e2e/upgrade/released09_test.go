@@ -16,14 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports09(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release09)
-}
 
 // No backup of a later release has store format 8.
 func TestReleasedExportOfStore8(t *testing.T) {
@@ -31,11 +25,6 @@ func TestReleasedExportOfStore8(t *testing.T) {
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, proc.Release09, dir)
 	wantExport(t, dir, "formats/state-9-store-8", "formats/state-9-store-8")
-}
-
-func TestReleasedImports09(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release09)
 }
 
 // expectedV10 is the data that needs cluster version 10.

@@ -4,19 +4,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports10(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release10)
-}
-
-func TestReleasedImports10(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release10)
-}
 
 // expectedV11 is the data that needs cluster version 11.
 type expectedV11 struct {

@@ -9,19 +9,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports11(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release11)
-}
-
-func TestReleasedImports11(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release11)
-}
 
 // expectedV12 is the data that needs cluster version 12.
 type expectedV12 struct {

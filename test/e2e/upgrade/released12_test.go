@@ -6,19 +6,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports12(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release12)
-}
-
-func TestReleasedImports12(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release12)
-}
 
 // expectedV13 is the data that needs cluster version 13.
 type expectedV13 struct {

@@ -15,19 +15,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
-
-func TestReleasedExports13(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	exportsReleased(t, proc.Release13)
-}
-
-func TestReleasedImports13(t *testing.T) {
-	slow.Nightly(t) // the exports of release 0.14 have these kinds of data too
-	importsReleased(t, proc.Release13)
-}
 
 // expectedV14 is the data that needs cluster version 14.
 type expectedV14 struct {

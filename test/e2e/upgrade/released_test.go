@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -12,10 +13,25 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// TestReleasedData: today's nodes start from the data that three nodes of the first release left
+// forEachRelease runs a parallel subtest, such as "0.7", for each release from first on. Only the
+// nightly run tests the releases outside sample, which has all their formats and kinds of data.
+func forEachRelease(t *testing.T, first string, sample []string, test func(*testing.T, string)) {
+	t.Parallel()
+	for i := slices.Index(proc.Releases, first); i < len(proc.Releases); i++ {
+		t.Run(fmt.Sprint("0.", i+1), func(t *testing.T) {
+			if !slices.Contains(sample, proc.Releases[i]) {
+				slow.Nightly(t)
+			}
+			t.Parallel()
+			test(t, proc.Releases[i])
+		})
+	}
+}
+
+// TestReleasedData01: today's nodes start from the data that three nodes of the first release left
 // when they were killed. Everything is there: the state, the replies to keys, a fence, and a
 // session that can be continued.
-func TestReleasedData(t *testing.T) {
+func TestReleasedData01(t *testing.T) {
 	// The first release reports this for a node that is started alone. It has applied all entries but
 	// the last, since it can't know that this one is committed.
 	for engine, alone := range map[string]struct {
@@ -42,74 +58,16 @@ func TestReleasedData(t *testing.T) {
 	}
 }
 
-// TestReleasedData02: today's nodes start from the data of release 0.2, and have everything that
-// its snapshots and logs held.
-func TestReleasedData02(t *testing.T) { opensReleased(t, proc.Release02) }
-
-// TestReleasedData03 is the same for release 0.3, which adds the Redis protocol and tokens.
-func TestReleasedData03(t *testing.T) { opensReleased(t, proc.Release03) }
-
-// TestReleasedData04 is the same for release 0.4, which adds more types, scripts and databases.
-func TestReleasedData04(t *testing.T) { opensReleased(t, proc.Release04) }
-
-// TestReleasedData05 is the same for release 0.5, which adds consumer groups, and the IDs, errors
-// and ages of jobs.
-func TestReleasedData05(t *testing.T) { opensReleased(t, proc.Release05) }
-
-// TestReleasedData06 is the same for release 0.6, which adds the names of members, and the details
-// of undelivered items.
-func TestReleasedData06(t *testing.T) { opensReleased(t, proc.Release06) }
-
-// TestReleasedData07 is the same for release 0.7, which adds whole pages of streams, and the expiry
-// in the read of a key.
-func TestReleasedData07(t *testing.T) {
-	slow.Nightly(t) // other releases cover these formats and kinds of data
-	opensReleased(t, proc.Release07)
+// TestReleasedData: today's nodes start from the data of each later release, and have everything
+// that its snapshots and logs held.
+func TestReleasedData(t *testing.T) {
+	sample := []string{
+		proc.Release02, proc.Release03, proc.Release04, proc.Release05, proc.Release06, proc.Release14,
+	}
+	forEachRelease(t, proc.Release02, sample, opensReleased)
 }
-
-func TestReleasedData08(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release08)
-}
-
-// TestReleasedData09 is the same for release 0.9, which adds unique jobs, the counts of queues, and
-// the workers of leases.
-func TestReleasedData09(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release09)
-}
-
-// TestReleasedData10 is the same for release 0.10, which adds freed names, the count of kept names,
-// and cancels that delete several jobs.
-func TestReleasedData10(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release10)
-}
-
-// TestReleasedData11 is the same for release 0.11, which adds the limits of queues.
-func TestReleasedData11(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release11)
-}
-
-// TestReleasedData12 is the same for release 0.12, which adds pushes with many unique names, and
-// the tokens that a changed rate inherits.
-func TestReleasedData12(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release12)
-}
-
-// TestReleasedData13 is the same for release 0.13, which adds the groups of jobs.
-func TestReleasedData13(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleased(t, proc.Release13)
-}
-
-// TestReleasedData14 is the same for release 0.14, whose cancel deletes a group from the back.
-func TestReleasedData14(t *testing.T) { opensReleased(t, proc.Release14) }
 
 func opensReleased(t *testing.T, release string) {
-	t.Parallel()
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			if release == proc.Release05 && engine == "etcd" ||
@@ -126,60 +84,13 @@ func opensReleased(t *testing.T, release string) {
 	}
 }
 
-func TestReleasedBackups03(t *testing.T) { restoresReleased(t, proc.Release03) }
-
-func TestReleasedBackups04(t *testing.T) { restoresReleased(t, proc.Release04) }
-
-func TestReleasedBackups05(t *testing.T) {
-	slow.Nightly(t) // the backups of release 0.14 have these kinds of data too
-	restoresReleased(t, proc.Release05)
+func TestReleasedBackups(t *testing.T) {
+	sample := []string{proc.Release03, proc.Release04, proc.Release14}
+	forEachRelease(t, proc.Release03, sample, restoresReleased)
 }
-
-func TestReleasedBackups06(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release06)
-}
-
-func TestReleasedBackups07(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release07)
-}
-
-func TestReleasedBackups08(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release08)
-}
-
-func TestReleasedBackups09(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release09)
-}
-
-func TestReleasedBackups10(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release10)
-}
-
-func TestReleasedBackups11(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release11)
-}
-
-func TestReleasedBackups12(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release12)
-}
-
-func TestReleasedBackups13(t *testing.T) {
-	slow.Nightly(t) // as for release 0.5
-	restoresReleased(t, proc.Release13)
-}
-
-func TestReleasedBackups14(t *testing.T) { restoresReleased(t, proc.Release14) }
 
 // restoresReleased checks that each form of backup of a release gives a cluster with its data.
 func restoresReleased(t *testing.T, release string) {
-	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedBackups(t, release, dir)
 	want := readExpected(t, dir)
@@ -223,17 +134,23 @@ func restoresReleased(t *testing.T, release string) {
 	})
 }
 
-// startAndCheck starts a cluster, and compares it with all of the expected state. archive is the
-// directory with the tokens file.
-func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
-	// A repair would hide a directory that today's node cannot read.
-	o.RESP, o.Flags = true, append(o.Flags, "--self-repair=false")
-	var plain []string
+// newCluster prepares a cluster for the expected state, and returns the flags with which its nodes
+// serve clients without a token. archive is the directory with the tokens file.
+func (want *expected) newCluster(t *testing.T, o proc.Options, archive string) (
+	c *proc.Cluster, plain []string,
+) {
+	o.RESP = true
+	o.Flags = append(o.Flags, noRepair)
 	if want.Tokens != nil {
 		o.Flags = append(o.Flags, "--tokens", filepath.Join(archive, "tokens"))
 		plain = []string{"--allow-plain"}
 	}
-	c := proc.New(t, o)
+	return proc.New(t, o), plain
+}
+
+// startAndCheck starts a cluster, and compares it with all of the expected state.
+func (want *expected) startAndCheck(t *testing.T, o proc.Options, archive string) *proc.Cluster {
+	c, plain := want.newCluster(t, o, archive)
 	for _, n := range c.Nodes {
 		n.Start(plain...)
 	}

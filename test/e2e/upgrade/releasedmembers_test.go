@@ -14,7 +14,6 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
@@ -85,49 +84,13 @@ func wantCopyRefused(c *proc.Cluster, members []recordedMember) {
 	copied.Kill()
 }
 
-func TestReleasedMembers06(t *testing.T) { opensReleasedMembers(t, proc.Release06) }
-
-func TestReleasedMembers07(t *testing.T) {
-	slow.Nightly(t) // release 0.14 has the same roster
-	opensReleasedMembers(t, proc.Release07)
+func TestReleasedMembers(t *testing.T) {
+	forEachRelease(t, proc.Release06, []string{proc.Release06, proc.Release14}, opensReleasedMembers)
 }
-
-func TestReleasedMembers08(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release08)
-}
-
-func TestReleasedMembers09(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release09)
-}
-
-func TestReleasedMembers10(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release10)
-}
-
-func TestReleasedMembers11(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release11)
-}
-
-func TestReleasedMembers12(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release12)
-}
-
-func TestReleasedMembers13(t *testing.T) {
-	slow.Nightly(t) // as for release 0.7
-	opensReleasedMembers(t, proc.Release13)
-}
-
-func TestReleasedMembers14(t *testing.T) { opensReleasedMembers(t, proc.Release14) }
 
 // opensReleasedMembers starts the nodes of a released cluster at new addresses. No member has
 // --non-voter or --name, so roles and names come from the directories.
 func opensReleasedMembers(t *testing.T, release string) {
-	t.Parallel()
 	dir := t.TempDir()
 	proc.ReleasedData(t, release, "members", dir)
 	var want expectedRoster

@@ -7,5 +7,5 @@ import (
 )
 
 func TestSample(t *testing.T) {
-	slow.Sample(t, TestSeedCalls, TestReleasedData, TestReleasedRefusals04)
+	slow.Sample(t, TestSeedCalls, TestReleasedData01, TestReleasedRefusals04)
 }

@@ -15,7 +15,7 @@ import (
 // Ordered jobs run during each restart, and Redis keys that were set just before it expire.
 func TestVersion16UnderJobsAndExpiringKeys(t *testing.T) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, proc.Release14).Binary
+	old := proc.LastRelease(t).Binary
 	c := proc.Start(t, proc.Options{
 		Binary: old, RESP: true, Flags: append([]string{noRepair}, e2e.ShortLogFlags...),
 	})

@@ -17,20 +17,11 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// TestUpgrade02: three nodes of release 0.2 are upgraded one by one, under a load of stacks, keys,
-// TTLs, leases and transactions. No call fails, a watcher misses no change, old and new nodes have
-// equal states, and the cluster version rises only after the last node.
-func TestUpgrade02(t *testing.T) {
-	t.Parallel()
-	c := proc.Start(t, proc.Options{Binary: proc.ReleasedAt(t, proc.Release02).Binary,
-		Flags: e2e.ShortLogFlags})
-	(&mixedLoad{t: t}).upgrade(c, 3)
-}
-
-// upgrade upgrades the nodes of a cluster that has oldVersion, under this load.
-func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
+// upgrade upgrades the nodes of a cluster of the last release for good, under this load. A watcher
+// must miss no change, and the cluster version may rise only after the last node.
+func (l *mixedLoad) upgrade(c *proc.Cluster) {
 	t := l.t
-	l.client = e2e.NewClient(t, proc.Timeout, c.URLs()...)
+	l.changes = new(e2e.ChangeLog)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*proc.Timeout)
 	l.changes.Put(ctx, t, l.client, "watched/first", "")
 	after := fmt.Sprint("r", l.changes.InOrder()[0].Revision)
@@ -49,22 +40,15 @@ func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 			}
 		}
 	})
-	l.run(c, func() {})
-	for _, n := range c.Nodes {
-		if v := e2e.NodeStatus(t, c.WaitLeader()).ClusterVersion; v != oldVersion {
-			t.Errorf("cluster version %d before node %d is upgraded", v, n.ID)
+	l.run(c, func() {
+		for _, n := range c.Nodes {
+			if v := e2e.NodeStatus(t, c.WaitLeader()).ClusterVersion; v != api.MinClusterVersion {
+				t.Errorf("cluster version %d before node %d is upgraded", v, n.ID)
+			}
+			e2e.Upgrade(t, n)
 		}
-		l.run(c, func() { e2e.Upgrade(t, n) })
-		if l.redis != nil && n.ID == 1 {
-			wantHashesRefused(t, n)
-		}
-	}
-	for _, n := range c.Nodes {
-		n.WaitStatus("the new cluster version", func(s api.Status) bool {
-			return s.ClusterVersion == api.ClusterVersion
-		})
-	}
-	l.run(c, func() {})
+		awaitClusterVersion(c, api.ClusterVersion)
+	})
 	l.changes.Put(ctx, t, l.client, "watched/last", "")
 	watching.Wait()
 	if want := l.changes.InOrder()[1:]; !slices.Equal(heard, want) {
@@ -83,9 +67,9 @@ func (l *mixedLoad) upgrade(c *proc.Cluster, oldVersion uint64) {
 type mixedLoad struct {
 	t       *testing.T
 	client  *client.Client
-	changes e2e.ChangeLog
+	changes *e2e.ChangeLog
 	rounds  atomic.Int64
-	redis   *redisLoad // nil before release 0.3
+	redis   *redisLoad
 	samples []answered // of the first round of each run
 }
 
@@ -106,9 +90,7 @@ func (l *mixedLoad) run(c *proc.Cluster, step func()) {
 			l.round(urls)
 		}
 	})
-	if l.redis != nil {
-		l.redis.start(&writing, &stop)
-	}
+	l.redis.start(&writing, &stop)
 	step()
 	goal := l.rounds.Load() + 20
 	poll.Eventually(l.t, "more rounds", func() bool { return l.rounds.Load() >= goal || l.t.Failed() })
@@ -122,9 +104,7 @@ func (l *mixedLoad) run(c *proc.Cluster, step func()) {
 			}
 		}
 	}
-	if l.redis != nil {
-		l.redis.retrySamples()
-	}
+	l.redis.retrySamples()
 	e2e.WaitEqual(l.t, urls)
 }
 

@@ -17,54 +17,42 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// The jobs that are left of 1,003 after one cancel, before cluster version 15 and from it on.
-const withGap, withoutGap = "1 1002 1003", "1 2 3"
+// afterCancel has the jobs that one cancel leaves of 1,003. It deletes them from the back.
+const afterCancel = "1 2 3"
 
-func TestVersion15UnderGroupsAndLocks(t *testing.T) {
-	rollUnderGroupsAndLocks(t, proc.Release13, 14, withGap)
-}
-
-func TestRollbackUnderGroupsAndLocks14(t *testing.T) {
-	rollUnderGroupsAndLocks(t, proc.Release14, 15, withoutGap)
-}
-
-// rollUnderGroupsAndLocks takes a cluster of a release to this release with the hold, back again,
-// and then forward for good. Ordered groups run, and rivals share a lock, all the time. One more
-// lock is held from the beginning to the end. afterCancel has the jobs that a cancel leaves at the
-// release's cluster version.
-func rollUnderGroupsAndLocks(t *testing.T, release string, version uint64, afterCancel string) {
+// A cluster of the last release goes to this release with the hold, back again, and then forward
+// for good. Ordered groups run, and rivals share a lock, all the time. One more lock is held from
+// the beginning to the end.
+func TestRollbackUnderGroupsAndLocks(t *testing.T) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, release).Binary
+	old := proc.LastRelease(t).Binary
 	c := proc.Start(t, proc.Options{
 		Binary: old, Flags: append([]string{noRepair}, e2e.ShortLogFlags...),
 	})
-	awaitClusterVersion(c, version)
+	awaitClusterVersion(c, api.MinClusterVersion)
 	l := &orderedLoad{t: t, client: e2e.NewClient(t, proc.Timeout, c.URLs()...)}
 	held, err := l.client.Lock(t.Context(), "held", client.LockOptions{TTL: proc.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, step := range []struct {
-		binary      string
-		flags       []string
-		version     uint64
-		afterCancel string
+		binary  string
+		flags   []string
+		version uint64
 	}{
-		{proc.Binary(t), []string{holdFlag}, version, afterCancel},
-		{old, nil, version, afterCancel},
-		{proc.Binary(t), nil, api.ClusterVersion, withoutGap},
+		{proc.Binary(t), []string{holdFlag}, api.MinClusterVersion},
+		{old, nil, api.MinClusterVersion},
+		{proc.Binary(t), nil, api.ClusterVersion},
 	} {
 		for _, n := range c.Nodes {
-			want := afterCancel
 			l.run(func() {
 				e2e.RestartAs(n, step.binary, step.flags...)
 				if n == c.Node(3) {
 					awaitClusterVersion(c, step.version)
-					want = step.afterCancel
 				}
 			})
-			if got := l.cancelOnce(fmt.Sprint("backlog-", i, "-", n.ID)); got != want {
-				t.Errorf("step %d, node %d: a cancel leaves the jobs %s, want %s", i, n.ID, got, want)
+			if got := l.cancelOnce(fmt.Sprint("backlog-", i, "-", n.ID)); got != afterCancel {
+				t.Errorf("step %d, node %d: a cancel leaves the jobs %s", i, n.ID, got)
 			}
 			e2e.WaitEqual(t, c.URLs())
 		}
