@@ -85,7 +85,7 @@ func TestRestoreOfLogKeepsItsMethods(t *testing.T) {
 			part := make([]byte, len(state)/2)
 			e.Restore.Read(part)
 			restored.Write(part)
-			e.Restore.(io.WriterTo).WriteTo(&restored)
+			io.Copy(&restored, e.Restore)
 		})
 		b.must(log.Sync(b.Context()))
 		if restored.String() != state {
