@@ -25,7 +25,7 @@ var (
 // routes adds the exercise's routes to the API of general i.
 func (c *camp) routes(a *web.API, i int, running func() *node.Node) {
 	line := func(route string, op *operation.Description, h web.Handler) {
-		a.Handle(route, op, h).PlainErrors = func(*web.Exchange) {}
+		a.Handle(route, op, h).PlainErrors = true
 	}
 	answer := func(x *web.Exchange, format string, of ...any) {
 		x.Send(http.StatusOK, web.TextType, fmt.Appendf(nil, format+"\n", of...))

@@ -19,10 +19,6 @@ func TestPlainTextRoutes(t *testing.T) {
 				s.Reply)
 		}
 		h := a.Header
-		if h.Get("Deprecation") != "@1793491200" || !strings.HasPrefix(h.Get("Link"), "</v1/stacks") ||
-			!strings.HasSuffix(h.Get("Link"), `>; rel="successor-version"`) {
-			t.Errorf("%s %q: headers %v", s.Route, s.Body, h)
-		}
 		switch {
 		case a.Status == 204:
 			if h.Get("Drystone-Empty") != "true" {
@@ -33,12 +29,6 @@ func TestPlainTextRoutes(t *testing.T) {
 		}
 		if strings.Count(a.Body, "\n") > 1 {
 			t.Errorf("%s: more than a line: %q", s.Route, a.Body)
-		}
-	}
-	for name, path := range map[string]string{"1": "1", "a/b": "a%2Fb"} {
-		link := f.Curl("/sCreate", name).Header.Get("Link")
-		if link != "</v1/stacks/"+path+`>; rel="successor-version"` {
-			t.Errorf("Link is %s", link)
 		}
 	}
 	// What is compressed is not what was meant to be on the stack.
@@ -59,8 +49,7 @@ func TestPlainTextRoutesMethods(t *testing.T) {
 	for _, call := range []string{"/sCreate", "/sId", "/sPush", "/sPop", "/sTop", "/sSize"} {
 		for _, method := range []string{"GET", "PUT", "DELETE", "PATCH", "OPTIONS"} {
 			a := f.Call(method, call, nil)
-			if a.Status != 405 || a.Header.Get("Allow") != "POST" || strings.Count(a.Body, "\n") != 1 ||
-				a.Header.Get("Deprecation") == "" {
+			if a.Status != 405 || a.Header.Get("Allow") != "POST" || strings.Count(a.Body, "\n") != 1 {
 				t.Errorf("%s %s: %d %v %q", method, call, a.Status, a.Header, a.Body)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"runtime/debug"
 	"strings"
@@ -127,7 +128,7 @@ func (a *API) Gateway() *gateway.Gateway { return a.gateway }
 // Handle registers a handler for a method and a path pattern, as in "GET /v1/stacks/{name}". A
 // segment such as {name} matches one percent-encoded segment, and a final {name...} matches the
 // rest of the path. GET also serves HEAD. The handler runs only if the caller has the role op.Role
-// and the cluster version is at least op.MinVersion.
+// and the cluster supports the operation; see gateway.Call.Precheck.
 //
 // Handle panics if the route exists. Call it before the first request.
 func (a *API) Handle(route string, op *operation.Description, h Handler) *Route {
@@ -172,9 +173,9 @@ func (x *Exchange) serve(route *Route) {
 	defer x.finish()
 	w, r := x.w, x.r
 	w.Header()["Cache-Control"] = noStore
-	if route != nil && route.PlainErrors != nil {
-		x.plainErrors = true
-		route.PlainErrors(x)
+	if route != nil {
+		x.plainErrors = route.PlainErrors
+		maps.Copy(w.Header(), route.Headers)
 	}
 	x.eventSource = route != nil && route.Events && isEventSource(r) && canDefer(r)
 	if !x.checkTLS() || !x.checkOrigin() || !x.checkConnectionLimit() {

@@ -45,7 +45,8 @@ func (a *API) addProfiles() {
 	a.profileSlot = make(chan struct{}, 1)
 	route := a.Handle("GET "+pattern, admin, serveProfile)
 	// `go tool pprof` prints an error's body only if it is plain text and has this header.
-	route.PlainErrors = func(x *Exchange) { x.Header().Set("X-Go-Pprof", "1") }
+	route.PlainErrors = true
+	route.Headers = http.Header{"X-Go-Pprof": {"1"}}
 	a.Describe(func() []byte { return profilesDocument })
 }
 

@@ -24,9 +24,10 @@ type Route struct {
 	// Conditional is set if the route's handlers check If-Match and If-None-Match. Otherwise a write
 	// with one of those headers is refused.
 	Conditional bool
-	// PlainErrors, if set, makes the route send errors as one line of text instead of JSON. The
-	// function is called at the start of each request, and may set response headers.
-	PlainErrors Handler
+	// PlainErrors makes the route send errors as one line of text instead of JSON.
+	PlainErrors bool
+	// Headers are added to each response of the route, including its errors.
+	Headers http.Header
 	// Hot lets the server bypass net/http for the route's plain requests, and reuse their Exchange.
 	// Set it only if the route's handlers respond with the Send methods or Fail, and leave nothing
 	// running that uses the request. Package http1 has the details.

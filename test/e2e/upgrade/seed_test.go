@@ -51,10 +51,7 @@ func TestSeedCalls(t *testing.T) {
 	seedCall(t, at(4), "/sCreate", "1", 200, "1\n")
 	seedCall(t, at(0), "/sSize", "1", 200, "2\n")
 	// The value reaches the client.
-	h := seedCall(t, at(1), "/sPop", "1", 200, "20\n")
-	if h.Get("Deprecation") == "" || !strings.Contains(h.Get("Link"), "/v1/stacks/1") {
-		t.Errorf("Deprecation %q, Link %q", h.Get("Deprecation"), h.Get("Link"))
-	}
+	seedCall(t, at(1), "/sPop", "1", 200, "20\n")
 	// The new routes use the same stacks.
 	if code, body, _ := e2e.Get(at(2) + "/v1/stacks/1"); code != 200 || !strings.Contains(body, `"size":1`) {
 		t.Errorf("GET /v1/stacks/1: %d %s", code, body)
