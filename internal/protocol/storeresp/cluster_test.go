@@ -1,7 +1,6 @@
 package storeresp_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -37,7 +36,6 @@ type cluster struct {
 
 func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster {
 	c := &cluster{t: t}
-	version := uint64(api.ClusterVersion)
 	start := func(m localcluster.Member) (*server.Server, error) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		c.must(err)
@@ -55,14 +53,13 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 		if change != nil {
 			change(&config)
 		}
-		version = cmp.Or(config.Node.MaxClusterVersion, version)
 		return server.Start(config)
 	}
 	servers := localcluster.New(t, size, localcluster.Driver[*server.Server]{
 		Start: start, Stop: func(s *server.Server) { s.Close(context.Background()) }, Status: statusOf,
 	})
 	c.nodes = servers.StartAll()
-	servers.AwaitVersion(version)
+	servers.AwaitVersion(api.ClusterVersion)
 	return c
 }
 

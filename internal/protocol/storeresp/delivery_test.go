@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -30,33 +28,25 @@ func TestHashValueHasAMargin(t *testing.T) {
 	const limit, refused = 1 << 20, "-ERR …max-value-bytes…"
 	const script = "return redis.call('hset', 'h', 'script', ARGV[1])"
 	largest := strings.Repeat("x", limit+limit/16)
-	replies := map[uint64]string{api.HashMarginSince - 1: refused, api.ClusterVersion: ":1"}
-	for version, stored := range replies {
-		c := startCluster(t, 1, func(c *server.Config) {
-			withoutTimeouts(c)
-			c.Node.MaxClusterVersion = version
-		})
-		r := c.connect(0)
-		expect := func(want string, command ...string) {
-			t.Helper()
-			c.match(command[0], r.do(command...).String(), want)
-		}
-		expect(stored, "HSET", "h", "f", largest)
-		expect(stored, "HSETNX", "h", "new", largest)
-		expect(stored, "EVAL", script, "0", largest)
-		expect(refused, "HSET", "h", "f", largest+"x")
-		expect(refused, "EVAL", strings.Replace(script, "[1]", "[1] .. 'x'", 1), "0", largest)
-		for _, command := range [][]string{
-			{"HSET", "h", largest, "v"}, {"SET", "k", largest}, {"SADD", "set", "m", largest},
-			{"LPUSH", "l", largest}, {"XADD", "s", "*", "f", largest},
-			{"EVAL", "return redis.call('sadd', 'set', 'm', ARGV[1])", "0", largest},
-		} {
-			expect(refused, command...)
-		}
-		if version >= api.HashMarginSince {
-			expect("+OK", "MULTI")
-			expect("+QUEUED", "HSET", "h", "multi", largest)
-			expect("[:1]", "EXEC")
-		}
+	c := startCluster(t, 1, withoutTimeouts)
+	r := c.connect(0)
+	expect := func(want string, command ...string) {
+		t.Helper()
+		c.match(command[0], r.do(command...).String(), want)
 	}
+	expect(":1", "HSET", "h", "f", largest)
+	expect(":1", "HSETNX", "h", "new", largest)
+	expect(":1", "EVAL", script, "0", largest)
+	expect(refused, "HSET", "h", "f", largest+"x")
+	expect(refused, "EVAL", strings.Replace(script, "[1]", "[1] .. 'x'", 1), "0", largest)
+	for _, command := range [][]string{
+		{"HSET", "h", largest, "v"}, {"SET", "k", largest}, {"SADD", "set", "m", largest},
+		{"LPUSH", "l", largest}, {"XADD", "s", "*", "f", largest},
+		{"EVAL", "return redis.call('sadd', 'set', 'm', ARGV[1])", "0", largest},
+	} {
+		expect(refused, command...)
+	}
+	expect("+OK", "MULTI")
+	expect("+QUEUED", "HSET", "h", "multi", largest)
+	expect("[:1]", "EXEC")
 }

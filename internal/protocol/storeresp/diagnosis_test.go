@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/store/redis"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -39,40 +38,36 @@ func TestSlowlogNamesScriptKeyAndClient(t *testing.T) {
 
 func TestLimitRefusalsAreReported(t *testing.T) {
 	t.Parallel()
-	slowlogErrors := map[uint64]string{5: "Unknown Redis", api.ClusterVersion: "not allowed"}
-	for version, slowlogError := range slowlogErrors {
-		var log warningtest.Log
-		c := startCluster(t, 1, func(c *server.Config) {
-			c.Node.Logger = log.Logger()
-			c.Node.MaxClusterVersion = version
-			c.RESPWait = timeout
-		})
-		r, node := c.connect(0), warningtest.InProcess(c.nodes[0].Handler(), "", &log)
-		const script = "return string.rep('x', 2e9)"
-		call := ` "` + script + `" 1 "culprit\n\xff" secret`
-		r.run("MULTI; SET k v; EVAL"+call+"; EXEC", "+OK; +QUEUED; +QUEUED; …max-script-bytes…",
-			"EVAL"+call, "-…max-script-bytes…", "EVAL_RO"+call, "-…max-script-bytes…",
-			`INCR a; INCR ""; INCR a`, ":1; -ERR a key…; :2",
-			`EVAL_RO "redis.call('slowlog', 'len')" 0`, "-ERR …"+slowlogError+"…")
-		large := strings.Repeat("x", int(statusOf(c.nodes[0]).Settings.MaxValueBytes)*17/16+1)
-		r.do("EVALSHA", returnDigest, "1", "a-key-of-some-length", large)
+	var log warningtest.Log
+	c := startCluster(t, 1, func(c *server.Config) {
+		c.Node.Logger = log.Logger()
+		c.RESPWait = timeout
+	})
+	r, node := c.connect(0), warningtest.InProcess(c.nodes[0].Handler(), "", &log)
+	const script = "return string.rep('x', 2e9)"
+	call := ` "` + script + `" 1 "culprit\n\xff" secret`
+	r.run("MULTI; SET k v; EVAL"+call+"; EXEC", "+OK; +QUEUED; +QUEUED; …max-script-bytes…",
+		"EVAL"+call, "-…max-script-bytes…", "EVAL_RO"+call, "-…max-script-bytes…",
+		`INCR a; INCR ""; INCR a`, ":1; -ERR a key…; :2",
+		`EVAL_RO "redis.call('slowlog', 'len')" 0`, "-ERR …not allowed…")
+	large := strings.Repeat("x", int(statusOf(c.nodes[0]).Settings.MaxValueBytes)*17/16+1)
+	r.do("EVALSHA", returnDigest, "1", "a-key-of-some-length", large)
 
-		public := warningtest.Expect(t, warning.LimitRefusals, node) + r.do("INFO", "all").Text
-		if strings.Contains(public, "culprit") || strings.Contains(log.String(), "secret") {
-			t.Errorf("a key or a value is shown:\n%s\n%s", public, &log)
-		}
-		all := log.String() + node.Get("/metrics")
-		for _, want := range []string{
-			"command=eval script=" + redis.DigestOf([]byte(script)) + ` key=culprit\n\xff `,
-			"limit=max-value-bytes command=evalsha script=" + returnDigest + " key=a-key-of-some-length ",
-			`{limit="max-script-bytes"} 3`, `{limit="max-value-bytes"} 1`, `{limit="name"} 1`,
-			`{limit="max-script-steps"} 0`, `{code="limit",operation="eval",outcome="not_applied"} 2`,
-			`{code="limit",operation="incrKey",outcome="not_applied"} 1`,
-			`{code="",operation="incrKey",outcome="applied"} 2`,
-		} {
-			if !strings.Contains(all, want) {
-				t.Errorf("at version %d, neither metrics nor log have %s\n%s", version, want, &log)
-			}
+	public := warningtest.Expect(t, warning.LimitRefusals, node) + r.do("INFO", "all").Text
+	if strings.Contains(public, "culprit") || strings.Contains(log.String(), "secret") {
+		t.Errorf("a key or a value is shown:\n%s\n%s", public, &log)
+	}
+	all := log.String() + node.Get("/metrics")
+	for _, want := range []string{
+		"command=eval script=" + redis.DigestOf([]byte(script)) + ` key=culprit\n\xff `,
+		"limit=max-value-bytes command=evalsha script=" + returnDigest + " key=a-key-of-some-length ",
+		`{limit="max-script-bytes"} 3`, `{limit="max-value-bytes"} 1`, `{limit="name"} 1`,
+		`{limit="max-script-steps"} 0`, `{code="limit",operation="eval",outcome="not_applied"} 2`,
+		`{code="limit",operation="incrKey",outcome="not_applied"} 1`,
+		`{code="",operation="incrKey",outcome="applied"} 2`,
+	} {
+		if !strings.Contains(all, want) {
+			t.Errorf("neither metrics nor log have %s\n%s", want, &log)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 	"github.com/drystone-store/drystone/internal/protocol/server"
@@ -59,9 +58,6 @@ func TestOnceWithRequestID(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	c.connect(0).run("SET warm 1", "+OK")
-	poll.Eventually(t, "the cluster version", func() bool {
-		return statusOf(c.nodes[0]).ClusterVersion >= api.RetryByIDSince
-	})
 	// The node sends no later write, so the result stays in its session.
 	reply, err := http.Post("http://"+c.nodes[0].Address()+"/v1/stacks/q/push", "text/plain",
 		strings.NewReader("a"))

@@ -73,24 +73,20 @@ func (c *cluster) awaitMetric(line string) {
 }
 
 func TestPopsOfAClientThatLeftAreReturned(t *testing.T) {
-	for _, version := range []uint64{5, 6, api.ClusterVersion} {
-		t.Run(fmt.Sprint("version=", version), func(t *testing.T) {
-			c, s := startStalling(t, func(c *server.Config) { c.Node.MaxClusterVersion = version })
-			r, left := c.connect(0), c.connect(0)
-			r.run("SELECT 2; RPUSH l a b c d e; SADD s x; ZADD z 1 m 2.5 n 3 o 4 p", "+OK; :5; :1; :4")
-			left.run("SELECT 2", "+OK")
-			resume := s.stall(t)
-			left.send("LPOP l 2; LPOP l; LMPOP 2 none l RIGHT; SPOP s; ZPOPMAX z 2; " +
-				"ZMPOP 2 none z MAX COUNT 2; PING")
-			poll.Eventually(c.t, "the pops", s.stalled.Load)
-			left.halfClose()
-			left.expectClosed()
-			resume()
-			c.awaitUndelivered("returned", 9)
-			r.run("LRANGE l 0 -1; SMEMBERS s; ZRANGE z 0 -1 WITHSCORES",
-				`["a" "b" "c" "d" "e"]; ["x"]; ["m" "1" "n" "2.5" "o" "3" "p" "4"]`)
-		})
-	}
+	c, s := startStalling(t, nil)
+	r, left := c.connect(0), c.connect(0)
+	r.run("SELECT 2; RPUSH l a b c d e; SADD s x; ZADD z 1 m 2.5 n 3 o 4 p", "+OK; :5; :1; :4")
+	left.run("SELECT 2", "+OK")
+	resume := s.stall(t)
+	left.send("LPOP l 2; LPOP l; LMPOP 2 none l RIGHT; SPOP s; ZPOPMAX z 2; " +
+		"ZMPOP 2 none z MAX COUNT 2; PING")
+	poll.Eventually(c.t, "the pops", s.stalled.Load)
+	left.halfClose()
+	left.expectClosed()
+	resume()
+	c.awaitUndelivered("returned", 9)
+	r.run("LRANGE l 0 -1; SMEMBERS s; ZRANGE z 0 -1 WITHSCORES",
+		`["a" "b" "c" "d" "e"]; ["x"]; ["m" "1" "n" "2.5" "o" "3" "p" "4"]`)
 }
 
 func TestPopWaitsLongerThanOtherWrites(t *testing.T) {
