@@ -15,9 +15,6 @@ type LocalNode interface {
 	// HasOperation reports whether the service has a write operation with this name or, if write is
 	// false, a read operation.
 	HasOperation(name string, write bool) bool
-	// RetriesByID reports whether a write that had no idempotency key can be retried with its request
-	// ID as the key.
-	RetriesByID() bool
 	// CallOperation makes one attempt, which the node must answer within timeout. If binary is true,
 	// the input and the result are not JSON. It sets o.Meta unless that is nil.
 	CallOperation(
@@ -178,8 +175,7 @@ func (c *Client) BeginLocal(ctx context.Context, w *LocalWrite, key string, now 
 	w.client, w.givenKey, w.began = c, key, now
 	e, left := c.beginEarly(ctx, now)
 	parsed, valid := ParseKey(key)
-	if e == nil || key == "" && !c.local.RetriesByID() ||
-		key != "" && (!valid || c.unresolvedKeys.has(parsed)) {
+	if e == nil || key != "" && (!valid || c.unresolvedKeys.has(parsed)) {
 		return false
 	}
 	w.Key, w.Timeout, w.endpoint = parsed, nodeTimeout(fairShare(left, 1)), e

@@ -17,7 +17,6 @@ type scriptedLocalNode struct {
 }
 
 func (n *scriptedLocalNode) HasOperation(string, bool) bool { return true }
-func (n *scriptedLocalNode) RetriesByID() bool              { return true }
 func (n *scriptedLocalNode) HasStopped() bool               { return n.hasStopped }
 func (n *scriptedLocalNode) IsRaisingVersion() bool         { return false }
 

@@ -84,8 +84,6 @@ func TestBudgetOfReplies(t *testing.T) {
 		"the queue does not": {plainRead,
 			given{queues}, script{{"read", meanwhile(othersHoldFor(time.Second, 64<<20), tooLarge)},
 				{value, atLimit(leaderless)}}, "no_leader not_applied after 10.95s"},
-		"in an older cluster": {takingWrite, given{atVersion(api.MaxReplySince - 1)},
-			script{{"write", replies(bigReply)}}, "ok logged large holding 64K"},
 		"with its JSON": {serviceWrite, nil, script{{"write", replies(bigReply)}},
 			"ok logged large holding 128K"},
 		"predicted": {serviceWrite, given{predicted}, script{{"write holding 128K", succeeds}},
@@ -143,16 +141,12 @@ func queuesFor(d time.Duration) func(*stage) {
 func TestBudgetOfLongRequests(t *testing.T) {
 	const trial, overload = "write any", "overload not_applied"
 	long, entryFull := refusesInLog(api.CodeLongScript), refusesInLog(api.CodeOverload)
-	knowsVersion := func(s *stage) { s.gateway.LocalStatus() }
 	runs, waits := script{{trial, long}, {"write", succeeds}}, script{{trial, long}}
 	busy := anotherRunsLong(20 * time.Second)
 	gaveUp := func(s *stage) { s.options.ClientGaveUp = func(time.Duration) bool { return true } }
 	timeout := func(s *stage) { s.call().SetTimeout(time.Second) }
 	playScenes(t, map[string]scene{
-		"older cluster": {redisWrite, given{atVersion(api.RefusalsSince - 1), knowsVersion},
-			script{{"write", succeeds}}, "ok logged done"},
-		"first cluster with trials": {redisWrite, given{atVersion(api.RefusalsSince), knowsVersion},
-			runs, "ok logged done"},
+		"at once": {redisWrite, nil, runs, "ok logged done"},
 		"after a short turn": {redisWrite, given{anotherRunsLong(30 * time.Millisecond)}, runs,
 			"ok logged done after 30ms"},
 		"after a long turn": {redisWrite, given{anotherRunsLong(time.Second)}, runs,
@@ -161,15 +155,15 @@ func TestBudgetOfLongRequests(t *testing.T) {
 		"no turn for a script": {redisScript, given{busy, timeout}, waits, overload + " after 5s"},
 		"shutdown": {redisWrite, given{busy, after(time.Second, drains)}, waits,
 			overload + " after 1s"},
-		"client gave up": {redisWrite, given{knowsVersion, gaveUp}, waits, overload},
+		"client gave up": {redisWrite, given{gaveUp}, waits, overload},
 		"a command keeps its deadline": {redisWrite, given{anotherRunsLong(time.Second)},
 			script{{trial, long}, {"write", atLimit(leaderless)}}, "no_leader not_applied after 9.95s"},
 		"a script gets a new one": {redisScript, given{anotherRunsLong(time.Second)},
 			script{{trial, long}, {"write", atLimit(leaderless)}}, "no_leader not_applied after 11.45s"},
-		"full entry": {redisWrite, given{knowsVersion},
+		"full entry": {redisWrite, nil,
 			script{{trial, entryFull}, {trial, long}, {"write", entryFull}, {"write", succeeds}},
 			"ok logged done"},
-		"full entries until the deadline": {redisWrite, given{knowsVersion},
+		"full entries until the deadline": {redisWrite, nil,
 			script{{trial, late(9*time.Second, entryFull)}}, overload + " after 9s"},
 		"no memory is held in the queue": {redisTake, given{busy}, script{{"write 32K", tooLarge},
 			{"write 1056K holding 1056K", meanwhile(after(time.Second, notesHeld), long)}},

@@ -73,7 +73,5 @@ func TestIdentityIgnoresAGuard(t *testing.T) {
 	playScenes(t, map[string]scene{
 		"guard":    {guarded(bare), quota, compares("COMMAND"), want},
 		"no guard": {guarded(nil), quota, compares("command"), want},
-		"older cluster": {guarded(bare), append(quota, atVersion(api.GuardsSince-1)),
-			compares("command"), want},
 	})
 }

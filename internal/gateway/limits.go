@@ -69,10 +69,8 @@ func (g *Gateway) BodyLimit(e Encoding, size uint64) (limit uint64, ok bool) {
 // HashValueFits returns the setting max_value_bytes, and whether a hash may hold a value of size
 // bytes. The limit for a hash value may be a little above the setting; see api.MaxHashValueBytes.
 func (g *Gateway) HashValueFits(size uint64) (setting uint64, ok bool) {
-	// If size exceeds the setting, BodyLimit fetches the node's status. That also refreshes the cached
-	// cluster version, which is used below.
 	setting, ok = g.BodyLimit(Raw, size)
-	return setting, ok || size <= api.MaxHashValueBytes(setting, g.clusterVersion.Load())
+	return setting, ok || size <= api.MaxHashValueBytes(setting, api.ClusterVersion)
 }
 
 // CheckBodySize returns an error if a body of at least size bytes exceeds BodyLimit.
@@ -152,6 +150,6 @@ func (g *Gateway) RequestRoom() int {
 		return api.MaxRequestBytes
 	}
 	room := shares.RequestRoom(g.config.MemoryBytes, int64(s.DataBytes))
-	oneValue := api.MaxHashValueBytes(s.Settings.MaxValueBytes, s.ClusterVersion)
+	oneValue := api.MaxHashValueBytes(s.Settings.MaxValueBytes, api.ClusterVersion)
 	return int(min(max(room, int64(oneValue)), api.MaxRequestBytes))
 }

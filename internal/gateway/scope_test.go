@@ -27,11 +27,13 @@ func TestScopeOfRequestIDs(t *testing.T) {
 	const forbidden, own = "forbidden not_applied", "status as root"
 	lookUp, fence := gateway.LookUpRequest, gateway.FenceRequest
 	writer, admin := calledBy("app", operation.Writer), calledBy("root", operation.Admin)
-	key, assigned, older := on("k"), on("1.2.3"), atVersion(api.OwnersSince-1)
+	key, assigned := on("k"), on("1.2.3")
 	absent, applied := finds(api.FateAbsent), finds(api.FateApplied)
 	fenced, foreign := finds(api.FateFenced), finds(api.FateForeign)
 	stale := func(s *stage) { s.call().Options.Consistency = api.Stale }
 	playScenes(t, map[string]scene{
+		"write": {plainWrite, given{writer, withKey}, script{{"write as app", succeeds}},
+			"ok logged done"},
 		"no token": {fence, given{key}, script{{"fence", fenced}}, "ok fenced"},
 		"reader":   {lookUp, given{calledBy("r", operation.Reader), key}, nil, forbidden},
 		"writer":   {fence, given{writer, key}, script{{"fence as app", fenced}}, "ok fenced"},
@@ -39,12 +41,6 @@ func TestScopeOfRequestIDs(t *testing.T) {
 			forbidden},
 		"writer, no leader": {fence, given{writer, key}, script{{"fence as app", leaderless}},
 			"no_leader not_applied"},
-		"writer, older cluster": {fence, given{writer, older, assigned}, script{{"lookup", succeeds}},
-			forbidden + " after 2s"},
-		"writer, older cluster without a leader": {fence, given{writer, older, leaderIsGone, assigned},
-			nil, "no_leader not_applied after 2s"},
-		"admin, older cluster": {fence, given{admin, older, assigned}, script{{"fence", fenced}},
-			"ok fenced"},
 		"admin, own": {fence, given{admin, key}, script{{own, applied}, {"fence as root", applied}},
 			"ok applied"},
 		"admin, own with a large reply": {fence, given{admin, key},
@@ -66,27 +62,6 @@ func TestScopeOfRequestIDs(t *testing.T) {
 			script{{own, absent}, {"status", absent}, {"fence", losesResult}}, "outcome_unknown unknown"},
 		"admin, no leader": {fence, given{admin, key}, script{{own, leaderless}},
 			"no_leader not_applied"},
-	})
-}
-
-// A client that gets a token between two attempts must not apply its write twice, even in a cluster
-// whose state machine does not recognize such a retry.
-func TestScopeOfARetryWithANewToken(t *testing.T) {
-	writer := calledBy("app", operation.Writer)
-	older := given{writer, atVersion(api.OwnersSince - 1), withKey}
-	applied := finds(api.FateApplied)
-	playScenes(t, map[string]scene{
-		"current cluster": {plainWrite, given{writer, withKey}, script{{"write as app", succeeds}},
-			"ok logged done"},
-		"new key": {plainWrite, older,
-			script{{"status", finds(api.FateAbsent)}, {"write as app", succeeds}}, "ok logged done"},
-		"retry": {plainWrite, older,
-			script{{"status", applied}, {"write", succeeds}, {"write", succeeds}}, "ok logged done"},
-		"another command": {plainWrite, older, script{{"status", applied},
-			{"write", refusesInLog(api.CodeKeyReused)}, {"write as app", succeeds}}, "ok logged done"},
-		"failed lookup": {plainWrite, older, script{{"status", leaderless}}, "no_leader not_applied"},
-		"failed comparison": {plainWrite, older, script{{"status", applied}, {"write", losesResult}},
-			"outcome_unknown unknown"},
 	})
 }
 

@@ -15,8 +15,7 @@ import (
 // Three things make a write fail with no_space: data at the quota (max_data_bytes), a full heap and
 // a full disk. The node checks heap and disk, and the gateway checks the quota. The exception is a
 // write with operation.Description.Judged, which enters the log even at the quota. The store then
-// decides whether to refuse it, by its effect on the data or, before cluster version
-// api.JudgedSince, by the kind of command.
+// decides whether to refuse it, by its effect on the data.
 //
 // The retry of an applied write must get its stored result, even if there is no space. Such
 // duplicates are normally detected when the log is applied, so for a write that is refused before

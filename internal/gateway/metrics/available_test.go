@@ -70,7 +70,6 @@ func TestFailuresToleratedPanel(t *testing.T) {
 		{"full leader", scrapeVoters("leader", api.VoterFull, ok, ok), 0},
 		{"two full", scrapeVoters("leader", ok, api.VoterFull, api.VoterFull), -1},
 		{"one of five", scrapeVoters("leader", ok, ok, ok, ok, api.VoterFull), 1},
-		{"release 0.13", "drystone_is_leader 1\ndrystone_voters 3\ndrystone_voters_reachable 3\n", 1},
 	} {
 		tests += fmt.Sprintf("- name: %s\n  input_series:\n", c.name)
 		for node, scrape := range []string{c.leader, scrapeVoters("follower", "", "", "")} {

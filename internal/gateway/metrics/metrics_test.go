@@ -110,8 +110,8 @@ func TestQueueLabelsAreDistinctText(t *testing.T) {
 	} {
 		text := string(m.Text(Queue{Name: name, Database: 2, Waiting: 3, RedisOnly: true}))
 		want := `queue_items{db="2",queue="` + label + `",state="waiting"} 3`
-		if !strings.Contains(text, want) || strings.Count(text, "queue=") != 1 {
-			t.Errorf("%q: want only %s", name, want)
+		if !strings.Contains(text, want) || strings.Count(text, "queue=") != 2 {
+			t.Errorf("%q: want only the age and %s", name, want)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestQueueGroupsHaveALabel(t *testing.T) {
 	text := string(New(leaderSample).Text(Queue{Name: "list", RedisOnly: true},
 		Queue{Name: "s", Group: "g", IsGroup: true, Reserved: 2}, Queue{Name: "s", IsGroup: true}))
 	want := `queue_items{db="0",group="g",queue="s",state="reserved"} 2`
-	if !strings.Contains(text, want) || strings.Count(text, "queue=") != 5 {
-		t.Errorf("want five series, with %s:\n%s", want, text)
+	if !strings.Contains(text, want) || strings.Count(text, "queue=") != 8 {
+		t.Errorf("want five counts and three ages, with %s:\n%s", want, text)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 	"github.com/drystone-store/drystone/internal/testkit/apitest"
 )
 
@@ -18,18 +16,6 @@ func uniquesFields(count int) string {
 }
 
 func pushStep(fields string) string { return `{"do":"push","stack":"q",` + fields + "}" }
-
-func TestUniquesAreAnUnknownFieldBeforeClusterVersion13(t *testing.T) {
-	t.Parallel()
-	f := apitest.Start(t)
-	f.Service.With(func(s *webtest.Service) { s.View.ClusterVersion = api.UniquesSince - 1 })
-	for path, body := range map[string]string{
-		"/v1/stacks/q/push": "{" + uniquesFields(1) + "}",
-		"/v1/txn":           `{"else":[` + pushStep(uniquesFields(2)) + "]}",
-	} {
-		f.JSON("POST", path, body).WantProblem(t, 400, "unknown_field", "not_applied")
-	}
-}
 
 func TestUniquesAreCheckedBeforeTheLog(t *testing.T) {
 	t.Parallel()

@@ -85,8 +85,7 @@ func TestEventsResume(t *testing.T) {
 	}
 }
 
-// Of nodes that tell nothing the one that is asked says why: they are dead, frozen, or of an older
-// version.
+// The stream reports why a node sends no events: it is dead or frozen, or refuses the request.
 func TestEventsOfAbsentNodes(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -102,18 +101,18 @@ func TestEventsOfAbsentNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	dead.Close()
-	old := httptest.NewServer(http.NotFoundHandler())
-	defer old.Close()
+	refusing := httptest.NewServer(http.NotFoundHandler())
+	defer refusing.Close()
 	f.Service.With(func(s *webtest.Service) {
 		s.View.Members = []api.MemberStatus{
 			{ID: 1}, {ID: 2, HTTP: dead.Addr().String()}, {ID: 3, HTTP: frozen.Addr().String()},
-			{ID: 4, HTTP: old.URL + "/"}, {ID: 5},
+			{ID: 4, HTTP: refusing.URL + "/"}, {ID: 5},
 		}
 	})
 	for _, part := range []string{
 		`"node":2,"kind":"node","up":false,"paused":false,"health":"","reason":"node 2 does not respond"`,
 		`"node":3,"kind":"node","up":true,"paused":true,`,
-		`"node":4,"kind":"node","up":true,"paused":false,"health":"","reason":"node 4 runs an older`,
+		`"node":4,"kind":"node","up":true,"paused":false,"health":"","reason":"node 4 refused the`,
 		`"node":5,"kind":"node","up":false,"paused":false,"health":"","reason":"the address of node 5`,
 	} {
 		readEvents(f, "", "", part)

@@ -18,8 +18,9 @@ type Frozen struct {
 	value  unsafe.Pointer
 	copies copies
 
-	// Legacy selects the format that release 0.2 reads. It does not keep shared Go maps, pointers to
-	// the value itself, the names of fixed zones, or the zone of a struct that embeds a time.
+	// Legacy selects the format of cluster versions before 4, which a replay of their entries still
+	// writes. It does not keep shared Go maps, pointers to the value itself, the names of fixed zones,
+	// or the zone of a struct that embeds a time.
 	Legacy bool
 }
 

@@ -21,8 +21,7 @@ func formatID(member string) string { return string(redis.StreamIDOf(member).Tex
 func (x *exporter) writeStream(o *keyspace.Object) {
 	d := x.data.Dict(o.Type, o.Name)
 	x.head.extra = fmt.Sprintf(`,"last_id":"%s"`, formatID(d.Head))
-	// Release 0.4 cannot import entries_added and max_deleted_id. So write them only if Filter.Details
-	// is set or the stream has consumer groups.
+	// entries_added and max_deleted_id are details, unless the stream has consumer groups.
 	if x.details || d.GroupCount() > 0 {
 		if d.Added > uint64(d.Len()) {
 			x.head.extra += fmt.Sprintf(`,"entries_added":%d`, min(d.Added, maxNumber))
