@@ -254,8 +254,7 @@ func (l *Log) ProposeOnce(ctx context.Context, id string, command []byte) (
 //
 // The commands together may be as large as one command: 4.5 times the setting max_value_bytes. If
 // the results exceed 32 MiB in total, the batch is applied all the same, and the error has the code
-// "results_withheld" and the outcome "applied". ProposeBatch needs cluster version 7, and fails
-// with [ErrNeedsUpgrade] before it. Other errors are those of [Log.Propose].
+// "results_withheld" and the outcome "applied". Other errors are those of [Log.Propose].
 func (l *Log) ProposeBatch(ctx context.Context, id string, commands [][]byte) (
 	results [][]byte, err error,
 ) {

@@ -19,12 +19,11 @@ type ExportOptions struct {
 	Database *int   // the Redis database, from 0 to 15
 
 	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
-	// not start them again. Release 0.4 can neither write nor import such an export.
+	// not start them again.
 	AbsoluteTimes bool
 	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
-	// counts of streams without consumer groups. Importing them needs cluster version 6. It also adds
-	// the names of unique jobs and the kept names, which need version 10, and the limits of stacks,
-	// which need version 12.
+	// counts of streams without consumer groups. It also adds the names of unique jobs, the kept
+	// names, and the limits of stacks.
 	Details bool
 }
 

@@ -147,9 +147,9 @@ func (p *importParser) value(name string, v rawJSON) []byte {
 	return p.textWithin(p.limits.maxValueBytes, name, v)
 }
 
-// hashValue is like value, but allows the extra hashMargin bytes that a value in a hash may have.
+// hashValue is like value, but allows the extra sixteenth that a value in a hash may have.
 func (p *importParser) hashValue(name string, v rawJSON) []byte {
-	return p.textWithin(p.limits.maxValueBytes+p.limits.hashMargin, name, v)
+	return p.textWithin(p.limits.maxValueBytes+p.limits.maxValueBytes/16, name, v)
 }
 
 func (p *importParser) textWithin(limit uint64, name string, v rawJSON) []byte {

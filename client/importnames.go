@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
 // A merge adds a job even if its unique name is taken. This file finds such jobs. It must do so
@@ -50,25 +52,24 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 	if p.of != typeStack || p.database != 0 {
 		return
 	}
-	for d := partDecoder(p.elements); len(d) > 0; {
-		member := partDecoder(d.bytes())
-		d.bytes() // the value
-		if len(member) == 0 {
+	for d := codec.NewDecoder(p.elements); d.Len() > 0; {
+		member := codec.NewDecoder(d.Bytes())
+		d.Bytes() // the value
+		if member.Len() == 0 {
 			continue
 		}
-		member.number() // the deliveries
-		member.number() // the delay
-		end := member[0]
-		member = member[1:]
+		member.Uvarint() // the deliveries
+		member.Uvarint() // the delay
+		end := member.Byte()
 		if end&uniqueFollows == 0 || end&isKeptName != 0 {
 			continue
 		}
 		if end&failureFollows != 0 {
-			member.bytes()  // the error
-			member.number() // the time of the failure
-			member.number() // the deliveries of the dead letter
+			member.Bytes()   // the error
+			member.Uvarint() // the time of the failure
+			member.Uvarint() // the deliveries of the dead letter
 		}
-		if !yield(member.bytes()) {
+		if !yield(member.Bytes()) {
 			return
 		}
 	}

@@ -1,6 +1,10 @@
 package client
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/drystone-store/drystone/internal/base/codec"
+)
 
 // The store's numbers for its types.
 const (
@@ -54,7 +58,8 @@ func (p *importPart) hasEntries() bool {
 
 // append appends the part to dst in the format of a batch (internal/store/importer/doc.go).
 func (p *importPart) append(dst []byte) []byte {
-	return p.appendContent(appendBool(appendBytes(append(dst, p.database), p.name), p.continues))
+	dst = codec.AppendBytes(append(dst, p.database), p.name)
+	return p.appendContent(codec.AppendBool(dst, p.continues))
 }
 
 // size returns about how many bytes append adds.
@@ -71,48 +76,23 @@ func (p *importPart) strip() {
 
 func (p *importPart) appendContent(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, p.of, p.mark), p.ttlMs)
-	return appendBytes(binary.AppendUvarint(appendBytes(dst, p.head), p.count), p.elements)
+	dst = binary.AppendUvarint(codec.AppendBytes(dst, p.head), p.count)
+	return codec.AppendBytes(dst, p.elements)
 }
 
 // appendRecord encodes the part as a record of the spool, and appends it to key and value.
 func (p *importPart) appendRecord(key, value []byte) ([]byte, []byte) {
 	value = binary.AppendUvarint(binary.AppendUvarint(value, p.line), p.export)
-	value = appendBytes(binary.AppendUvarint(value, p.expiresAt), p.dueAt)
+	value = codec.AppendBytes(binary.AppendUvarint(value, p.expiresAt), p.dueAt)
 	return append(append(key, p.database), p.name...), p.appendContent(value)
 }
 
 // partOf reverses appendRecord.
 func partOf(key, value []byte) importPart {
-	d := partDecoder(value)
+	d := codec.NewDecoder(value)
 	return importPart{
-		database: key[0], name: key[1:], line: d.number(), export: d.number(), expiresAt: d.number(),
-		dueAt: d.bytes(), of: byte(d.number()), mark: byte(d.number()), ttlMs: d.number(),
-		head: d.bytes(), count: d.number(), elements: d.bytes(),
+		database: key[0], name: key[1:], line: d.Uvarint(), export: d.Uvarint(), expiresAt: d.Uvarint(),
+		dueAt: d.Bytes(), of: byte(d.Uvarint()), mark: byte(d.Uvarint()), ttlMs: d.Uvarint(),
+		head: d.Bytes(), count: d.Uvarint(), elements: d.Bytes(),
 	}
-}
-
-func appendBytes(dst, b []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
-}
-
-func appendBool(dst []byte, b bool) []byte {
-	if b {
-		return append(dst, 1)
-	}
-	return append(dst, 0)
-}
-
-// partDecoder reads bytes that this process has encoded.
-type partDecoder []byte
-
-func (d *partDecoder) number() uint64 {
-	n, length := binary.Uvarint(*d)
-	*d = (*d)[length:]
-	return n
-}
-
-func (d *partDecoder) bytes() (b []byte) {
-	n := d.number()
-	b, *d = (*d)[:n], (*d)[n:]
-	return b
 }

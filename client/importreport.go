@@ -12,8 +12,7 @@ type ImportReport struct {
 	// remaining groups.
 	Groups      []ImportGroup `json:"groups,omitempty"`
 	OtherGroups ImportEntries `json:"other_groups,omitzero"`
-	// GroupsIncomplete reports that some groups were not examined, because a node was too old or
-	// because there were too many.
+	// GroupsIncomplete reports that some groups were not examined, because there were too many.
 	GroupsIncomplete bool `json:"groups_incomplete,omitempty"`
 
 	// Unpaused lists the first stacks that are left unpaused although the input or the cluster had
@@ -43,8 +42,7 @@ type ImportEntries struct {
 	Pending uint64 `json:"pending"`
 	// Finished entries were acknowledged in the input's group, and are not delivered again.
 	Finished uint64 `json:"finished"`
-	// Hidden entries are never delivered, for example because the input lacks the group, or the
-	// cluster version is below 7.
+	// Hidden entries are never delivered, for example because the input lacks the group.
 	Hidden uint64 `json:"hidden"`
 }
 
@@ -54,8 +52,7 @@ func (e *ImportEntries) add(more ImportEntries) {
 	e.Hidden += more.Hidden
 }
 
-// nodeReport is the JSON form of an ImportReport, as a node sends it in the reply to a batch. Nodes
-// before cluster version 7 may not send it.
+// nodeReport is the JSON form of an ImportReport, as a node sends it in the reply to a batch.
 type nodeReport struct {
 	Groups         []nodeReportRow
 	OtherGroups    ImportEntries `json:"other_groups"`

@@ -100,8 +100,7 @@ type Value struct {
 	// which every conditional write fails.
 	Revision string
 	// ExpiresIn is the time that the key had left, in whole milliseconds. It is 0 if the key has no
-	// TTL, and for every key before cluster version 8. A stale read may report up to 10 s too much,
-	// besides its own age.
+	// TTL. A stale read may report up to 10 s too much, besides its own age.
 	ExpiresIn time.Duration
 }
 

@@ -27,7 +27,7 @@ type ReserveOptions struct {
 	Backoff    time.Duration
 	MaxBackoff time.Duration // zero means an hour
 	// Worker labels the lease for operators: see Lease.Worker. It is cut to 128 bytes. The cluster
-	// drops it at the quota, and before version 10.
+	// drops it at the quota.
 	Worker string
 }
 
@@ -80,7 +80,7 @@ type Reserved struct {
 	Lease      uint64
 	Deliveries uint64 // how many times the item was delivered, including this time
 	// Job is the ID that an item gets when it is first delayed or reserved, and keeps through retries,
-	// dead letters and Requeue. It is 0 before cluster version 6.
+	// dead letters and Requeue.
 	Job uint64
 	// Unique is the name from PushUnique, or "". The job keeps it like its ID.
 	Unique string
@@ -150,7 +150,7 @@ type NackOptions struct {
 	Dead bool
 }
 
-// NackWith is like Nack, but has options. Error and Dead need cluster version 6.
+// NackWith is like Nack, but has options.
 func (c *Client) NackWith(
 	ctx context.Context, stack string, lease uint64, o NackOptions,
 ) (Meta, error) {
@@ -255,7 +255,7 @@ type Requeued struct {
 	Moved uint64 `json:"moved"`
 	Size  uint64 `json:"size"` // of the stack, afterwards
 	// Left is the number of dead letters that remain if Requeue has stopped at the limit of one
-	// request. Requeue reports it from cluster version 7 on.
+	// request.
 	Left uint64 `json:"left,omitempty"`
 }
 

@@ -108,8 +108,7 @@ func cannotList(endpoint string) *Error {
 		Code: codeNeedsUpgrade, Title: "Cannot start a watch from this list", Endpoint: endpoint,
 		Outcome: OutcomeNotApplied, RetrySafe: true,
 		Detail: "The reply of " + endpoint + " has no Drystone-Op header, so changes between the " +
-			"list and the watch could be missed. The node runs release 0.2 or older, or a proxy drops " +
-			"the header.",
-		Next: "Upgrade the nodes, or watch without a list.",
+			"list and the watch could be missed. A proxy may have dropped the header.",
+		Next: "Let the proxy pass the header, or watch without a list.",
 	}
 }

@@ -39,8 +39,7 @@ func (c *Client) localHasStopped() bool {
 
 // awaitsUpgrade reports whether to retry a call that was refused with needs_upgrade. It allows
 // retries for upgradeTimeout. With a node in this process, that time starts again while the node
-// reports that the version is being raised: even a new cluster begins at an old version, and a slow
-// machine may take any time to raise it.
+// reports that the version is being raised: a slow machine may take any time to raise it.
 func (c *Client) awaitsUpgrade(h *history) bool {
 	node, isLocal := c.local.(localStatus)
 	if !isLocal {

@@ -43,7 +43,6 @@ const (
 type lockPlan struct {
 	Rivals       int
 	TTL, Latency time.Duration
-	IsLegacy     bool
 	Disturbance  disturbance
 	Outages      []outage // of the first rivals
 }
@@ -52,7 +51,7 @@ func drawLockPlan(r *rand.Rand) lockPlan {
 	const s, ms = time.Second, time.Millisecond
 	p := lockPlan{
 		Rivals: 2 + r.IntN(3), TTL: oneOf(r, 4*s, 4*s, client.DefaultLockTTL),
-		Latency: oneOf(r, ms, 10*ms, 40*ms), IsLegacy: r.IntN(6) == 0,
+		Latency:     oneOf(r, ms, 10*ms, 40*ms),
 		Disturbance: oneOf(r, noIncident, noIncident, deletion, overwrite, clockJump, otherKey),
 	}
 	for range r.IntN(p.Rivals + 1) {
@@ -78,7 +77,7 @@ func newLockTrial(m *trial) *lockTrial {
 	t.ledger = lockLedger{lockTrial: t, tenures: map[string]*tenure{}}
 	m.locked(func() { m.record("%+v", t.lockPlan) })
 	for i := range t.Rivals {
-		l := &link{trial: m, name: fmt.Sprint("rival ", i+1), latency: t.Latency, isLegacy: t.IsLegacy}
+		l := &link{trial: m, name: fmt.Sprint("rival ", i+1), latency: t.Latency}
 		if i < len(t.Outages) {
 			l.outage = t.Outages[i]
 		}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -56,8 +55,6 @@ type link struct {
 	name    string
 	latency time.Duration // in each direction
 	outage  outage
-	// isLegacy makes the node refuse the parameters of a lock's watch, as release 0.4 does.
-	isLegacy bool
 	// onSend and onApply may be nil, and are called under mu. onApply gets each successful request
 	// at the moment of its execution.
 	onSend  func(r *http.Request, body []byte)
@@ -190,8 +187,6 @@ func (l *link) refusal(r *http.Request, body []byte, f fault) *http.Response {
 	switch {
 	case f == refuses, f == refusesReserves && isReserve(r, body), f == refusesWatches && isWatch(r):
 		return problem(http.StatusServiceUnavailable, "no_leader")
-	case l.isLegacy && isWatch(r) && strings.Contains(r.URL.RawQuery, "heartbeat"):
-		return problem(http.StatusBadRequest, "bad_request")
 	}
 	return nil
 }

@@ -46,8 +46,7 @@ const (
 //
 // o.OnReady is called after the first attempt to enqueue. A push that fails, as at the quota, is
 // reported and retried. Repeat returns as Work does, and also when the schedule has ended and its
-// runs are finished. It ignores o.UntilEmpty. It returns ErrNotApplied for an invalid schedule, and
-// ErrNeedsUpgrade before cluster version 10.
+// runs are finished. It ignores o.UntilEmpty. It returns ErrNotApplied for an invalid schedule.
 func (c *Client) Repeat(
 	ctx context.Context, stack string, s Schedule,
 	do func(ctx context.Context, due time.Time, job *Job) error, o WorkOptions,

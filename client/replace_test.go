@@ -37,10 +37,10 @@ func TestReplaceNeverRetriesWithoutTheHolder(t *testing.T) {
 		want     []string
 		err      error
 	}{
-		"a retry":                    {row, []int{504, 200}, []string{named, named}, nil},
-		"a list of release 0.7":      {`{"id":3}`, []int{504}, []string{""}, ErrUnknown},
-		"a node of release 0.7":      {row, []int{400, 200}, []string{named, ""}, nil},
-		"a retry at such a node too": {row, []int{504, 400}, []string{named, named}, ErrUnknown},
+		"a retry":         {row, []int{504, 200}, []string{named, named}, nil},
+		"a vacant member": {`{"id":3}`, []int{504}, []string{""}, ErrUnknown},
+		"a refusal":       {row, []int{400, 200}, []string{named}, ErrNotApplied},
+		"a refused retry": {row, []int{504, 400}, []string{named, named}, ErrUnknown},
 	} {
 		bodies, err := replaceAt(t, c.row, c.statuses...)
 		if !slices.Equal(bodies, c.want) || !errors.Is(err, c.err) {

@@ -48,8 +48,7 @@ type Status struct {
 	LastIndex     uint64 `json:"last_index"`
 	SnapshotIndex uint64 `json:"snapshot_index"`
 	LogTimeMs     uint64 `json:"log_time_ms"`
-	// ClusterVersion is the format version that all nodes use, or 0 if the node's release does not
-	// report it.
+	// ClusterVersion is the format version that all nodes use.
 	ClusterVersion uint64            `json:"cluster_version"`
 	StateHash      string            `json:"state_hash"` // at Applied
 	WALBytes       uint64            `json:"wal_bytes"`
@@ -95,11 +94,11 @@ type Member struct {
 	ContactMs *uint64 `json:"contact_ms"` // ms since last contact; nil: never, or not connected
 
 	// Responding reports that the member is connected and, if the node expects regular messages from
-	// it, sends them. Nodes of release 0.2 and earlier never set it.
+	// it, sends them.
 	Responding bool `json:"responding,omitempty"`
 	// Availability is "available" if a voter would help a write now. Otherwise it is the cause:
-	// "silent", "behind", "full" or "stopping". It is "" for other members, at a node that does not
-	// lead, up to release 0.6, and in the result of Members before cluster version 8.
+	// "silent", "behind", "full" or "stopping". It is "" for other members, and in the status of a
+	// node that does not lead.
 	Availability string `json:"availability,omitempty"`
 
 	// Name is the member's name, or "" if it has none.
@@ -109,7 +108,7 @@ type Member struct {
 	// promotes once it has caught up.
 	NonVoter bool `json:"non_voter,omitempty"`
 	// Incarnation names the member's data directory. It is set only in the result of Members without
-	// ReadOptions.Stale, and not up to release 0.7.
+	// ReadOptions.Stale.
 	Incarnation string `json:"incarnation,omitempty"`
 }
 

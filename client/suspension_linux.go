@@ -8,8 +8,8 @@ import (
 	"unsafe"
 )
 
-// This file repeats a part of internal/base/suspension, because the client imports only the
-// standard library.
+// This file repeats a part of internal/base/suspension, because that package imports
+// golang.org/x/sys, and the client depends on no other module.
 
 const clockMonotonic, clockBoottime = 1, 7
 

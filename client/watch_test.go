@@ -109,12 +109,6 @@ func TestWatchChoosesNode(t *testing.T) {
 	healthy := watchedNode{"c", false, sendsPut("own")}
 	foreign := watchedNode{"other", false, sendsPut("foreign")}
 	stopped := watchedNode{"c", true, sendsNothing}
-	oldRelease := watchedNode{"c", false, func(w http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Query().Has("heartbeat") {
-			return fails(400, codeBadRequest, "not_applied")(w, r)
-		}
-		return healthy.stream(w, r)
-	}}
 	var wasCut atomic.Bool
 	cutOnce := watchedNode{"c", false, func(w http.ResponseWriter, r *http.Request) bool {
 		if !wasCut.Swap(true) {
@@ -131,7 +125,6 @@ func TestWatchChoosesNode(t *testing.T) {
 		"ends every stream":   {nodes: []watchedNode{{"c", false, sendsNothing}, healthy}},
 		"refuses every watch": {nodes: []watchedNode{{"c", false, fails(503, "timeout", "")}, healthy}},
 		"all behind":          {[]watchedNode{stopped, stopped}, "timeout"},
-		"release 0.4":         {nodes: []watchedNode{oldRelease}},
 
 		"compacted, foreign":          {[]watchedNode{compacted, foreign}, codeCompacted},
 		"compacted, foreign, healthy": {nodes: []watchedNode{compacted, foreign, healthy}},

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -124,49 +122,4 @@ func TestWorkStopsWhenAResultIsForbidden(t *testing.T) {
 			t.Errorf("Work returned %v after %d jobs", err, runs)
 		}
 	})
-}
-
-// Before cluster version 6 a job has no ID, and the worker moves it to the dead letters itself.
-func TestWorkMovesAJobWithoutAnID(t *testing.T) {
-	const full = `{"code":"quota_exceeded","outcome":"not_applied"}`
-	for isRefused, want := range map[bool]string{
-		false: "move of mail; dead: true",
-		true:  "move of mail; report; dead: false; nack",
-	} {
-		var events []string
-		node := met(healthyNode, func(r *http.Request) *http.Response {
-			if r.URL.Path != "/v1/txn" {
-				return told(200, `{"items":[{"stack":"jobs","lease":1,"value":"mail"}]}`)
-			}
-			body, _ := io.ReadAll(r.Body)
-			if strings.Contains(string(body), `"nack"`) {
-				events = append(events, "nack")
-				return told(200, `{}`)
-			}
-			_, value, _ := strings.Cut(string(body), `"value":"`)
-			events = append(events, "move of "+value[:len("mail")])
-			if isRefused {
-				return told(507, full)
-			}
-			return told(200, `{"succeeded":true}`)
-		})
-		inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
-			drain := make(chan struct{})
-			o := WorkOptions{Drain: drain, OnError: func(err error) {
-				event := "report"
-				if e, ok := errors.AsType[*JobError](err); ok {
-					event = fmt.Sprint("dead: ", e.Dead)
-				}
-				events = append(events, event)
-			}}
-			err := c.Work(t.Context(), []string{"jobs"}, func(_ context.Context, j *Job) error {
-				close(drain)
-				copy(j.Value, "junk")
-				return GiveUp(nil)
-			}, o)
-			if got := strings.Join(events, "; "); err != nil || got != want {
-				t.Errorf("got %s, want %s: %v", got, want, err)
-			}
-		})
-	}
 }

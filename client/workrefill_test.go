@@ -222,26 +222,6 @@ func TestRefill(t *testing.T) {
 	}
 }
 
-// Before cluster version 6 a job has no ID, and the worker moves it to the dead letters itself.
-func TestWorkKeepsItsSlotAfterAMove(t *testing.T) {
-	node := met(healthyNode, func(*http.Request) *http.Response {
-		return told(200, `{"items":[{"stack":"jobs","lease":1}]}`)
-	})
-	inVirtualTime(t, hosts{"a:1": node}, onlyA, func(t *testing.T, c *Client) {
-		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
-		defer cancel()
-		runs := 0
-		err := c.Work(ctx, []string{"jobs"}, func(context.Context, *Job) error {
-			runs++
-			time.Sleep(time.Second)
-			return GiveUp(nil)
-		}, WorkOptions{OnError: func(error) {}})
-		if err != nil || runs != 3 {
-			t.Errorf("%d jobs have run: %v", runs, err)
-		}
-	})
-}
-
 func TestRefillReservesLikeAReserve(t *testing.T) {
 	o := WorkOptions{Lease: time.Minute, MaxDeliveries: 3, Worker: "anna"}
 	w, _ := new(Client).newWorker([]string{"urgent", "bulk"},

@@ -27,11 +27,11 @@ const module = "github.com/drystone-store/drystone/"
 // ranks orders the folders, with "internal/" left out. A package may import those of its own
 // folder, and those of a folder with a lower rank.
 var ranks = map[string]int{
-	"raft": 1, "client": 1, // alone, each can be imported under the path that it had at first
-	"base": 2, "outbox": 2,
-	"storage": 3,
-	"core":    4,
-	"store":   5, "service": 5,
+	"raft": 1, "base": 1, // neither imports anything of ours
+	"client":  2,
+	"storage": 3, "outbox": 3,
+	"core":  4,
+	"store": 5, "service": 5,
 	"node":     6,
 	"gateway":  7,
 	"protocol": 8,
