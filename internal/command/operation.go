@@ -57,9 +57,8 @@ func NewOperationCommand(g *cli.Globals, d operation.Description) *cobra.Command
 	return c
 }
 
-// yieldingCommands are built-in commands that release 0.2 did not have, so a service may have an
-// operation with one of these names. The operation keeps the name, and the built-in command is
-// always available as drystone.NAME.
+// yieldingCommands are built-in commands whose names a service may use for its own operations. The
+// operation keeps the name, and the built-in command is always available as drystone.NAME.
 var yieldingCommands = []string{"backup", "restore", "recover", "cert", "token"}
 
 // qualifyCommands gives each yielding command its qualified name: as an alias, or as its only name

@@ -9,7 +9,8 @@ import (
 
 // For some flags, 0 or an empty string selects the default. The user often does not intend that:
 // the value may come from an unset shell variable, or may be meant as "none". It causes only a
-// warning, and not an error, because earlier releases accept it.
+// warning, and not an error, because a script may pass such a value on purpose, to select the
+// default.
 
 const zeroMark = "zero means default"
 

@@ -123,7 +123,8 @@ func (in *Input) checkAutoID(list memberList, me *identity) error {
 	}
 	conflict := fmt.Sprintf("%s: the data directory belongs to node %d, not to node %d, whose "+
 		"address %s has this machine's host name", me.dir, me.id, owners[0], stored.current[owners[0]])
-	// Releases up to 0.6 start the node in these cases, so the conflict is only a warning.
+	// In these cases the host name does not contradict the directory's ID, and an existing directory
+	// must still open, so the conflict is only a warning.
 	if h.key() == 0 || h.key() == me.id {
 		in.warnings = append(in.warnings, conflict)
 		return nil

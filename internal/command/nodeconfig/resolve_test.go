@@ -89,32 +89,49 @@ func TestDefaultsOfServe(t *testing.T) {
 	}
 }
 
-// Options with which release 0.5 started a node get a warning. Others are refused for a new node.
-func TestRulesNewToOptionsOnlyWarn(t *testing.T) {
+// Invalid addresses in Options stop a new node. A member starts with a warning.
+func TestInvalidAddressesOnlyWarnAMember(t *testing.T) {
 	t.Chdir(t.TempDir())
 	founded.write(t, "member", 3)
 	one := []string{"10.0.0.1:1"}
 	for _, c := range []struct {
-		fields    Input
-		want      string
-		isRefused bool
+		fields Input
+		want   string
 	}{
-		{Input{Peer: "0.0.0.0:7"}, "Options.Join requires Options.Advertise", false},
-		{Input{}, "Options.Join requires Options.Peer", false},
-		{Input{Peer: "127.0.0.1:", Addresses: one}, `Options.Peer: "127.0.0.1:": the port`, false},
-		{Input{Peer: "a:1", Addresses: []string{"b:http"}}, "address 1 of Options.Cluster", false},
-		{Input{Peer: "a:70000", Addresses: one}, `Options.Peer: "a:70000": the port`, true},
-		{Input{Peer: "a:1", Addresses: []string{"b"}}, "address 1 of Options.Cluster", true},
+		{Input{Peer: "0.0.0.0:7"}, "Options.Join requires Options.Advertise"},
+		{Input{}, "Options.Join requires Options.Peer"},
+		{Input{Peer: "a:http", Addresses: one}, `Options.Peer: "a:http": the port`},
+		{Input{Peer: "a:1", Addresses: []string{"b:"}}, "address 1 of Options.Cluster"},
+		{Input{Peer: "a:1", Addresses: []string{"b:http"}}, "address 1 of Options.Cluster"},
+		{Input{Peer: "a:70000", Addresses: one}, `Options.Peer: "a:70000": the port`},
+		{Input{Peer: "a:1", Addresses: []string{"b"}}, "address 1 of Options.Cluster"},
 	} {
 		c.fields.ID = 3
 		c.fields.Join = true
 		for _, c.fields.Dir = range []string{"new", "member"} {
 			p, err := Resolve(options(t, c.fields, "--insecure-bind"))
 			got := describe(p, err)
-			if !strings.Contains(got, c.want) || (err != nil) != (c.isRefused && c.fields.Dir == "new") {
+			if !strings.Contains(got, c.want) || (err != nil) != (c.fields.Dir == "new") {
 				t.Errorf("%s: %s\nwant %s", c.fields.Dir, got, c.want)
 			}
 		}
+	}
+}
+
+func TestOptionsAcceptAnEmptyPort(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const anyPort = "127.0.0.1:"
+	for _, fields := range []Input{{Peer: anyPort}, {Addresses: []string{anyPort}}} {
+		in := options(t, fields)
+		in.HTTP = anyPort
+		if p, err := Resolve(in); err != nil || len(p.Warnings) > 0 {
+			t.Errorf("%q, %q: %s", fields.Peer, fields.Addresses, describe(p, err))
+		}
+	}
+	in, _ := newInput()
+	in.Peer = anyPort
+	if _, err := Resolve(*in); err == nil {
+		t.Error("serve accepts an empty port")
 	}
 }
 

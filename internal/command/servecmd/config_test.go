@@ -156,8 +156,8 @@ func TestConfigFileEncodings(t *testing.T) {
 	}
 }
 
-// The variable of a setting that release 0.5 did not have may have another meaning, and never stops
-// a node. The same value in a flag does.
+// The variables of checkLateVariable may have another meaning, and never stop a node. The same
+// value in a flag does.
 func TestLateVariables(t *testing.T) {
 	t.Chdir(t.TempDir())
 	start := func(environ []string, args ...string) (*nodeconfig.Plan, []string, error) {
