@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -102,13 +101,6 @@ func withExport(
 					w = omitted.watch(w, filter)
 				}
 				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
-				e, isRefusal := errors.AsType[*client.Error](err)
-				if isRefusal && e.Status == http.StatusBadRequest && filter.Details {
-					// A node of release 0.4 rejects the details parameter. It has no details anyway, so
-					// retry without them.
-					filter.Details = false
-					meta, err = cl.Export(ctx, w, client.ExportOptions(filter))
-				}
 				omitted.inStacks.UniqueNames = int(meta.UniqueNames)
 				omitted.inStacks.Limits = int(meta.LimitedStacks)
 				return err

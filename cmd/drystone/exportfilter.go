@@ -25,7 +25,7 @@ func addExportFilter(c *cobra.Command) {
 		"add the time at which each TTL and delay ends, so that an import does not restart "+
 			"them (default with --before)")
 	f.Bool("details", true, "include the errors and unique names of jobs, the pauses and limits of "+
-		"stacks and the counts of streams; an older release may import only --details=false")
+		"stacks and the counts of streams")
 	c.MarkFlagsMutuallyExclusive("prefix", "name")
 }
 

@@ -25,13 +25,13 @@ func formatGroupWarnings(r *client.ImportReport) (text string) {
 			"  with `XAUTOCLAIM STREAM GROUP CONSUMER 3600000 0`, repeated with the returned cursor.\n"
 	}
 	if hidden > 0 {
-		text += "  Entries become pending only if the input has the group, from cluster version 7 on.\n" +
+		text += "  Entries become pending only if the input has the group.\n" +
 			"  Take the others with `XCLAIM STREAM GROUP CONSUMER 0 ID... FORCE`, or deliver the whole\n" +
 			"  stream again with `XGROUP SETID STREAM GROUP 0`.\n"
 	}
 	if r.GroupsIncomplete {
-		text += "warning: not all consumer groups were examined, because a node has an older release " +
-			"or there are\n  too many. A group does not get entries below its position: see XINFO GROUPS.\n"
+		text += "warning: not all consumer groups were examined, because there are too many.\n" +
+			"  A group does not get entries below its position: see XINFO GROUPS.\n"
 	}
 	return text
 }

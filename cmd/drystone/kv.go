@@ -103,7 +103,7 @@ func newKVGet(g *cli.Globals) *cobra.Command {
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Long: `Print the value of a key. With --json, also print its revision and, if the key
-has a TTL, the time that it has left as expires_in_ms (from cluster version 8).
+has a TTL, the time that it has left as expires_in_ms.
 The exit status is 4 if the key does not exist.`,
 		Args: cli.ExactArgs("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {

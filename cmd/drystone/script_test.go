@@ -13,7 +13,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/drystone-store/drystone/internal/testkit/oldcluster"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -42,9 +41,6 @@ func TestScripts(t *testing.T) {
 			"answers": cmdAnswers,
 			"busy":    cmdBusy,
 			"flip":    cmdFlip,
-			"version6": func(ts *testscript.TestScript, _ bool, args []string) { // version6 DIR
-				oldcluster.Found(t, ts.MkAbs(args[0]), "127.0.0.1:"+ts.Getenv("PEER"), 6)
-			},
 		},
 	})
 }

@@ -50,18 +50,12 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 			Message: message, Stack: j.Stack, Job: j.ID, Lease: j.Lease, Deliveries: j.Deliveries,
 		})
 	}
-	// Jobs have no ID before cluster version 6. DRYSTONE_JOB_ID is then empty rather than 0, or all
-	// jobs would look like deliveries of the same job.
-	id := ""
-	if j.ID != 0 {
-		id = fmt.Sprint(j.ID)
-	}
 	lease := fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease)
 	cmd := child.Command{
 		Args: r.program, Input: j.Value, Expiry: j.Expiry, TTL: r.options.Lease, Grace: r.grace,
 		OnLeftovers: func() { log(formatLeftovers(subject, r.grace)) },
 		Env: append([]string{
-			"DRYSTONE_JOB_ID=" + id,
+			fmt.Sprint("DRYSTONE_JOB_ID=", j.ID),
 			"DRYSTONE_JOB_STACK=" + j.Stack,
 			// Replace NUL, which an environment variable cannot hold. Otherwise the command would fail to
 			// start, and every worker that took this job would exit.

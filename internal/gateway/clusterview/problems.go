@@ -155,9 +155,6 @@ func (o *View) warningProblems() (problems []Problem) {
 			kinds[w.Message] = w.Kind
 			problems = addProblem(problems, n.ID, w.Message)
 		}
-		if len(n.Status.Warnings) == 0 && n.Status.Warning != "" { // a release without kinds
-			problems = addProblem(problems, n.ID, n.Status.Warning)
-		}
 	}
 	for i, p := range problems {
 		problems[i].Next = adviseWarning(kinds[p.Cause], p.Nodes)
