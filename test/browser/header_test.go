@@ -63,7 +63,7 @@ func TestHeaderAtFollower(t *testing.T) {
 	for _, fault := range []string{
 		`throw new Error("no reply")`,
 		`body.leader_id = 9`,
-		`body.members.forEach((m) => delete m.availability)`, // as before cluster version 8
+		`body.members.forEach((m) => delete m.availability)`,
 		`return new Promise(() => {})`,
 	} {
 		p.editReplies(`() => {}`)

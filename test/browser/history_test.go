@@ -179,8 +179,8 @@ func (p *tab) swipe(selector string, pixels float64) {
 	}
 }
 
-// A history without totals has only the chart of waiting jobs. Without a history, as on a node of
-// release 0.12, the charts appear with the page's second sample.
+// A history without totals has only the chart of waiting jobs. Without a history, the charts appear
+// with the page's second sample.
 func TestHistoryIncomplete(t *testing.T) {
 	t.Parallel()
 	url := cluster(t, 1)

@@ -6,9 +6,8 @@ import { readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import { write } from "./listing.js";
 import { pathOf } from "./names.js";
-import { hasQueueDetails } from "./queuerows.js";
 import { readQueue, runAction, stackField } from "./queuewrite.js";
-import { maxPageRows, readPages } from "./scan.js";
+import { readPages } from "./scan.js";
 import { plural, shown } from "./text.js";
 
 /** @typedef {import("./main.js").App} App */
@@ -51,17 +50,10 @@ async function countDead(app, name) {
  * Yields the dead jobs of a queue in pages, oldest first.
  * @param {App} app
  * @param {string} name
- * @param {number} size their number
  * @returns {AsyncGenerator<DeadJob[]>}
  */
-async function* readDead(app, name, size) {
-  if (hasQueueDetails(app)) {
-    for await (const { body } of readPages(app, pathOf("stacks", name, "/dead"))) yield body.dead;
-    return;
-  }
-  for (let left = size; left > 0; left -= maxPageRows) {
-    yield Array(Math.min(left, maxPageRows)).fill({ value: "" }); // they can only be counted
-  }
+async function* readDead(app, name) {
+  for await (const { body } of readPages(app, pathOf("stacks", name, "/dead"))) yield body.dead;
 }
 
 /** @type {(app:App, name:string)=>Promise<Listed>} */
@@ -69,7 +61,7 @@ async function listDead(app, name) {
   const size = await countDead(app, name);
   /** @type {Listed} */
   const listed = { counts: new Map(), total: 0, hasGroups: false };
-  for await (const jobs of readDead(app, name, size)) {
+  for await (const jobs of readDead(app, name)) {
     for (const job of jobs) {
       listed.counts.set(keyOf(job), (listed.counts.get(keyOf(job)) || 0) + 1);
       listed.hasGroups ||= Boolean(job.group);
@@ -131,7 +123,7 @@ async function* actOnListed(app, name, listed, steps) {
   while (listed.counts.size > 0) {
     const size = await countDead(app, name);
     /** @type {DeadJob[]} */
-    const page = (await readDead(app, name, size).next()).value || [];
+    const page = (await readDead(app, name).next()).value || [];
     const withId = page.filter((job) => job.job && take(listed, job));
     for (const batch of splitBatches(withId)) {
       yield (await sendBatch(app, { then: batch.map(({ job }) => steps.byId(job)) })) || 0;

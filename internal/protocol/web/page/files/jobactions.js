@@ -5,7 +5,6 @@ import { Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import { write } from "./listing.js";
 import { pathOf } from "./names.js";
-import { hasUniqueJobs } from "./queuerows.js";
 import { runAction } from "./queuewrite.js";
 import { readPages } from "./scan.js";
 import { decoded, shown } from "./text.js";
@@ -22,9 +21,9 @@ import { decoded, shown } from "./text.js";
 /** The route of each state's list, which is also the field of its reply. */
 export const routes = { reserved: "leases", delayed: "delayed", dead: "dead" };
 
-/** Returns the path of a list, in the order of the card. @type {(p:Stack, state:State)=>string} */
-export function listPath({ app, name }, state) {
-  const order = state === "dead" && hasUniqueJobs(app) ? "?order=newest" : "";
+/** Returns the path of a list, in the order of the card. @type {(name:string, state:State)=>string} */
+export function listPath(name, state) {
+  const order = state === "dead" ? "?order=newest" : "";
   return pathOf("stacks", name, `/${routes[state]}${order}`);
 }
 
@@ -37,7 +36,7 @@ export async function findJob(target) {
   const { app, job, state } = target;
   const isSame = (/** @type {Job} */ other) =>
     job.job ? other.job === job.job : other.id === job.id;
-  for await (const { body, after } of readPages(app, listPath(target, state), target.after)) {
+  for await (const { body, after } of readPages(app, listPath(target.name, state), target.after)) {
     const found = body[routes[state]].find(isSame);
     if (found) return { ...target, job: found, after };
   }

@@ -7,7 +7,7 @@ import { errorText, factList } from "./jobs.js";
 import { JobValue } from "./jobvalue.js";
 import { load, loaded, may, write } from "./listing.js";
 import { encodeName, pathOf } from "./names.js";
-import { canFreeNames, refreshMs } from "./queuerows.js";
+import { refreshMs } from "./queuerows.js";
 import { runAction } from "./queuewrite.js";
 import { loadScan } from "./scan.js";
 import { shown } from "./text.js";
@@ -58,7 +58,7 @@ function Found({ app, row, unique }) {
   return loaded(reply, (job) => {
     const { state } = job;
     const buttons = jobButtons({ app, name, job, state });
-    if (isKept(job) && canFreeNames(app)) {
+    if (isKept(job)) {
       buttons.push(html`<button type="button" class="danger" key="free"
         onClick=${() => freeName({ app, name }, unique, job)}>Free the name</button>`);
     }

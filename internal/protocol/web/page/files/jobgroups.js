@@ -57,8 +57,7 @@ async function rankGroups(app, queue, prefix, isWanted) {
 }
 
 /**
- * Lists a queue's groups. It sends no request unless the queue has parked jobs, which also rules out
- * a cluster below version 14.
+ * Lists a queue's groups. It sends no request unless the queue has parked jobs.
  * @param {{app:App, row:Queue}} p
  */
 export function JobGroups({ app, row }) {

@@ -5,7 +5,6 @@ import { html } from "./html.js";
 import { write } from "./listing.js";
 import { pathOf } from "./names.js";
 import { describeLimitChange, LimitButton, LimitWarning } from "./queuelimit.js";
-import { hasLimits, hasUniqueJobs } from "./queuerows.js";
 import { ArrivalConsent, readQueue, runAction, showWait, stackField } from "./queuewrite.js";
 import { number, plural, shown } from "./text.js";
 
@@ -21,7 +20,7 @@ export function QueueActions({ app, row, close }) {
       html`<button type="button" class=${paused ? "strong" : ""}
       onClick=${() => (paused ? resume : pause)(app, name)}>${paused ? "Resume" : "Pause"}</button>`
     }
-    ${hasLimits(app) && html`<${LimitButton} app=${app} row=${row} />`}
+    <${LimitButton} app=${app} row=${row} />
     <button type="button" class="danger"
       onClick=${() => deleteQueue(app, name, close)}>Delete queue</button></div>`;
 }
@@ -92,20 +91,17 @@ async function readContents(app, name) {
 const hasOtherEnds = (before, now) =>
   now.waiting > 0 && now.ends.some((value, i) => value !== before.ends[i]);
 
-/** @type {(app:App, row:Queue)=>any} */
-function describeDeletion(app, row) {
-  const { name, waiting, reserved = 0, delayed = 0, dead, kept, paused } = row;
+/** @type {(row:Queue)=>any} */
+function describeDeletion(row) {
+  const { name, waiting, reserved = 0, delayed = 0, dead, kept = 0, paused } = row;
   const lost =
     `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ` +
     plural(delayed, "delayed job");
-  // An older cluster does not count kept names.
-  const names = kept === undefined ? "any kept names" : plural(kept, "kept name");
   return html`${lost} of ${shown(name)} will be gone for good.
     ${dead ? " Its dead jobs stay." : ""}
     ${
-      kept !== 0 &&
-      hasUniqueJobs(app) &&
-      html` <b>This frees ${names}, so a job that has run can be pushed and run again.</b>`
+      kept > 0 &&
+      html` <b>This frees ${plural(kept, "kept name")}, so a job that has run can be pushed and run again.</b>`
     }
     ${
       paused &&
@@ -154,7 +150,7 @@ function deleteQueue(app, name, close) {
     title: "Delete the queue",
     read: () => readContents(app, name),
     describe: (row) => [
-      describeDeletion(app, row),
+      describeDeletion(row),
       arrivals.isOffered &&
         html`<span class="group-note">The next push will create the queue again, so stop its
           ${" "}producers if it should stay deleted.</span>`,

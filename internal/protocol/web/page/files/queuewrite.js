@@ -3,8 +3,8 @@
 import { confirmCurrent, readNow } from "./confirm.js";
 import { rememberFocus } from "./focus.js";
 import { html } from "./html.js";
-import { encodeName, nameOf, pathOf } from "./names.js";
-import { hasQueueDetails, sameQueue } from "./queuerows.js";
+import { encodeName, nameOf } from "./names.js";
+import { sameQueue } from "./queuerows.js";
 
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./queuerows.js").Queue} Queue */
@@ -55,10 +55,6 @@ export async function runAction(app, action) {
  */
 export async function readQueue(app, name) {
   const which = { db: 0, name };
-  if (!hasQueueDetails(app)) {
-    const { status, body } = await readNow(app, pathOf("stacks", name), [404]);
-    return status === 404 ? null : { ...body, ...which, waiting: body.size };
-  }
   const { body } = await readNow(app, `v1/queues?after=0:&limit=1&prefix=${encodeName(name)}`);
   const row = body.queues[0];
   if (!row) return null;
