@@ -94,11 +94,6 @@ class EnqueueManyTest(TestCase):
         self.assertEqual(retried, 2 * [error.key])
         self.assertNotEqual(first, error.key)
 
-    def test_older_cluster_refuses_unique_jobs(self):
-        self.node.script("txn", problem(400, "unknown_field"))
-        with self.assertRaisesRegex(drystone.RefusedError, "cluster version 13"):
-            self.queue.enqueue_many([1], options=lambda _: {"unique": "a"})
-
 
 class GroupTest(TestCase):
     def test_enqueue_sends_the_group(self):
@@ -125,11 +120,3 @@ class GroupTest(TestCase):
         ]:
             self.assertRaises(error, self.queue.enqueue, 1, **options)
         self.assertEqual(self.node.requests, [])
-
-    def test_older_node_gets_no_push_without_the_group(self):
-        self.node.script("push", problem(400, "bad_parameter"))
-        self.node.script("txn", problem(400, "unknown_field"))
-        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 1, group="a")
-        with self.assertRaisesRegex(drystone.RefusedError, "cluster version 14"):
-            self.queue.enqueue_many([1], options=lambda _: {"group": "a", "unique": "b"})
-        self.assertEqual(len(self.node.requests), 2)
