@@ -54,7 +54,7 @@ func (l *groupLoad) startWorker(kind string, round int) groupWorker {
 	var command *exec.Cmd
 	switch kind {
 	case "python":
-		w := pythonPackage.start(l.t, env, "testdata/groupworker.py", name, l.journal.path,
+		w := startPython(l.t, env, "testdata/groupworker.py", name, l.journal.path,
 			fmt.Sprint(groupSlots), fmt.Sprint(groupLease.Seconds()))
 		return groupWorker{w, kind, name}
 	case "go":

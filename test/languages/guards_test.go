@@ -47,17 +47,10 @@ func guardedEndpoints(t *testing.T, node string) map[string]string {
 func TestPythonGuardsTokenAndKey(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
-	plainWorker := python{program: exampleDir + "/plain_worker.py"}
-	for _, py := range []python{pythonExample, pythonPackage, plainWorker} {
+	for _, program := range []string{"testdata/printer.py", exampleDir + "/plain_worker.py"} {
 		for want, endpoint := range guardedEndpoints(t, q.node.URL()) {
 			env := []string{"DRYSTONE_ENDPOINTS=" + endpoint, "DRYSTONE_TOKEN=secret", "no_proxy=*"}
-			if py.program == pythonExample.program && want != "tls_required" {
-				// This worker's requests have no key, but those of its producer do.
-				producer := py.command(t, env, "-c", "import worker; worker.push('jobs', 'a')")
-				startProcess(t, producer).awaitLog(want)
-				continue
-			}
-			w := py.start(t, env, py.program, "jobs")
+			w := startPython(t, env, program, "jobs")
 			w.wantExit(1)
 			w.awaitLog(want)
 		}

@@ -1,5 +1,5 @@
 // Package languages tests programs in other languages against real nodes: the package in
-// clients/python, the workers in examples/python, the fetcher in clients/sidekiq, and clients that
+// clients/python, the worker in examples/python, the fetcher in clients/sidekiq, and clients that
 // are generated from /openapi.json. TestFaults holds them and Go's worker to the same promises. The
 // generated clients and the long runs are nightly:
 //

@@ -51,7 +51,7 @@ func TestPackageSharesJobsWithGo(t *testing.T) {
 	}
 	q.push(`{"id":3}`) // This is not an order.
 
-	w := pythonPackage.start(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/invoices.py")
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/invoices.py")
 	w.wantExit(0)
 	q.awaitCounts(counts{Done: 2, Failed: 1, Dead: 1})
 	q.wantDeadError("does not decode")
@@ -104,10 +104,10 @@ func TestPackageTimeout(t *testing.T) {
 
 			env := []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}
 			start := time.Now()
-			w := pythonPackage.start(t, env, "testdata/hungworker.py", c.handler, c.thread)
+			w := startPython(t, env, "testdata/hungworker.py", c.handler, c.thread)
 			w.awaitLog("began hang.")
 			if c.goesOn {
-				pythonPackage.start(t, env, "testdata/printer.py", "jobs").awaitLog("b'next'")
+				startPython(t, env, "testdata/printer.py", "jobs").awaitLog("b'next'")
 				w.awaitLog("goes on without its lease")
 			} else {
 				w.awaitLog("began next.")

@@ -33,7 +33,7 @@ func TestPackageEnqueueManyThroughFailover(t *testing.T) {
 		e.WriteHeader(502)
 	})
 	env := []string{"DRYSTONE_ENDPOINTS=" + proxy + "," + follower.URL()}
-	w := pythonPackage.start(t, env, "testdata/bulkproducer.py", strconv.Itoa(count))
+	w := startPython(t, env, "testdata/bulkproducer.py", strconv.Itoa(count))
 	select {
 	case <-applied:
 	case <-w.exited:

@@ -17,7 +17,7 @@ func TestPackageKillAfter(t *testing.T) {
 	const script = "testdata/killedworker.py"
 	const restartLoop = `until python3 "$0"; do echo "exited with $?."; sleep 0.1; done`
 	shell := exec.Command("sh", "-c", restartLoop, script)
-	shell.Env = pythonPackage.command(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, script).Env
+	shell.Env = pythonCommand(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, script).Env
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	w := startProcess(t, shell, script)
 	t.Cleanup(func() {

@@ -176,7 +176,7 @@ func startLoad(t *testing.T) *load {
 	defer input.Close()
 	t.Cleanup(func() { orders.Close() })
 	const script = "testdata/loadproducer.py"
-	command := pythonPackage.command(t, l.env, script, fmt.Sprint(loadLimit))
+	command := pythonCommand(t, l.env, script, fmt.Sprint(loadLimit))
 	command.Stdin = input
 	l.orders = orders
 	l.producer = startProcess(t, command, script)
@@ -218,7 +218,7 @@ func (l *load) awaitIdle(done int) {
 
 func (l *load) startWorker(i int) *worker {
 	w := loadWorkers[i]
-	return pythonPackage.start(l.t, l.env, "testdata/loadworker.py", w.handler, fmt.Sprint(w.threads))
+	return startPython(l.t, l.env, "testdata/loadworker.py", w.handler, fmt.Sprint(w.threads))
 }
 
 // killWorkerOf waits until a job runs, and then kills and replaces its worker.

@@ -27,7 +27,7 @@ func TestPackageStopEndsPoll(t *testing.T) {
 		postAndDiscard(t.Context(), t, q.node.URL()+"/v1/reserve", x)
 	})
 	const settings = `{"POLL_SECONDS":3600,"LEASE_SECONDS":20000,"TIMEOUT_SECONDS":60}`
-	w := pythonPackage.startWorker(t, settings, proxy)
+	w := startTestWorker(t, settings, proxy)
 	poll.Eventually(t, "the worker polls", func() bool { return e2e.IsClosed(began) })
 	w.stop()
 	w.rejectLog("failed")

@@ -1,7 +1,6 @@
 package languages
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -20,11 +19,10 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// An unchanged client takes text and binary jobs, over TLS and with a token. The example takes its
-// stacks in order of priority. Both report in words each mistake that a retry cannot fix.
-func TestPythonConfiguration(t *testing.T) { forEachPython(t, testConfiguration) }
-
-func testConfiguration(t *testing.T, py python) {
+// An unchanged worker takes text and binary jobs, over TLS and with a token. It reports in words
+// each mistake that a retry cannot fix.
+func TestPythonConfiguration(t *testing.T) {
+	t.Parallel()
 	certs := proc.NewCerts(t)
 	secure := proc.StartSecure(t, proc.Options{Nodes: 1}, certs).Node(1)
 	plain := startQueue(t).node
@@ -39,13 +37,10 @@ func testConfiguration(t *testing.T, py python) {
 		"jobs/a b?": `jobs/a b?: b''` + "\n",
 		"jobs":      `jobs: b'\xc3\xa9'` + "\n" + `jobs: b'\xff\x00'` + "\n",
 	}
-	for stacks := range slices.Chunk([]string{"jobs/a b?", "jobs"}, py.maxStacks) {
-		w := py.start(t, env, append([]string{py.program}, stacks...)...)
-		var want strings.Builder
-		for _, stack := range stacks {
-			want.WriteString(printed[stack])
-		}
-		w.awaitLog(want.String())
+	const program = "testdata/printer.py"
+	for stack, want := range printed {
+		w := startPython(t, env, program, stack)
+		w.awaitLog(want)
 		w.stop()
 		w.rejectLog("lost lease")
 	}
@@ -55,8 +50,10 @@ func testConfiguration(t *testing.T, py python) {
 	defer other.Close()
 	missing := filepath.Join(t.TempDir(), "missing.pem")
 	type message struct{ prefix, detail string }
-	refused := func(detail string) message { return message{py.refusal, detail} }
-	invalid := func(detail string) message { return message{py.invalidSetting, detail} }
+	refused := func(detail string) message {
+		return message{"drystone._errors.RefusedError: ", detail}
+	}
+	invalid := func(detail string) message { return message{"ValueError: ", detail} }
 	wants := map[*worker]message{}
 	for mistake, want := range map[string]message{
 		"DRYSTONE_TOKEN=wrong":                     refused("unauthenticated: "),
@@ -68,10 +65,10 @@ func testConfiguration(t *testing.T, py python) {
 		"DRYSTONE_ENDPOINTS=127.0.0.1:port":        invalid("DRYSTONE_ENDPOINTS is invalid"),
 		"DRYSTONE_ENDPOINTS=redis://" + plain.HTTP: invalid("DRYSTONE_ENDPOINTS is invalid"),
 	} {
-		wants[py.start(t, append(slices.Clone(env), mistake), py.program, "jobs")] = want
+		wants[startPython(t, append(slices.Clone(env), mistake), program, "jobs")] = want
 	}
 	e2e.MustCall(t, "PUT", plain.URL()+"/v1/kv/color", "put", `{"value":"red"}`)
-	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + plain.HTTP}, py.program, "color")
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + plain.HTTP}, program, "color")
 	wants[w] = refused("wrong_type: ") // which has the status 409, like outcome_unknown
 	for w, want := range wants {
 		w.wantExit(1)
@@ -80,7 +77,7 @@ func testConfiguration(t *testing.T, py python) {
 		if !strings.HasPrefix(last, want.prefix) || !strings.Contains(last, want.detail) {
 			t.Errorf("the last line is %q, want %q and then %q", last, want.prefix, want.detail)
 		}
-		if got := strings.Count(log, "Traceback"); got > 1 || (got == 1) != py.raises {
+		if got := strings.Count(log, "Traceback"); got != 1 {
 			t.Errorf("the message %q comes with %d tracebacks", last, got)
 		}
 	}
@@ -89,25 +86,23 @@ func testConfiguration(t *testing.T, py python) {
 func otherCA(t *testing.T) string { return filepath.Join(proc.NewCerts(t).Dir, "ca.pem") }
 
 // A failed job is retried after a backoff, and its last failure is recorded.
-func TestPythonFailedJob(t *testing.T) { forEachPython(t, testFailedJob) }
-
-func testFailedJob(t *testing.T, py python) {
+func TestPythonFailedJob(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	q.push("fail once")
-	w := py.startWorker(t, `{"BACKOFF_SECONDS":0.01}`, q.node.HTTP)
+	w := startTestWorker(t, `{"BACKOFF_SECONDS":0.01}`, q.node.HTTP)
 	w.awaitLog(finished("fail once") + "2")
 	w.stop()
 
 	q.push("fail once")
-	py.startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.HTTP)
+	startTestWorker(t, `{"MAX_DELIVERIES":1}`, q.node.HTTP)
 	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 1})
 	q.wantDeadError("ValueError: no mailbox")
 }
 
 // The worker leaves a node that hangs, and then a node that dies during a job.
-func TestPythonFailover(t *testing.T) { forEachPython(t, testFailover) }
-
-func testFailover(t *testing.T, py python) {
+func TestPythonFailover(t *testing.T) {
+	t.Parallel()
 	cluster := e2e.StartUpgraded(t, proc.Options{})
 	q := newQueue(t, cluster.WaitLeader())
 	followers := cluster.Followers()
@@ -116,7 +111,7 @@ func testFailover(t *testing.T, py python) {
 
 	followers[0].Pause()
 	const settings = `{"TIMEOUT_SECONDS":1,"POLL_SECONDS":0.1}`
-	w := py.startWorker(t, settings, followers[0].HTTP, followers[1].HTTP, q.node.HTTP)
+	w := startTestWorker(t, settings, followers[0].HTTP, followers[1].HTTP, q.node.HTTP)
 	w.awaitLog(followers[0].URL() + ": timed out")
 	w.awaitLog(started(job))
 
@@ -129,9 +124,8 @@ func testFailover(t *testing.T, py python) {
 
 // Each kind of request loses a reply, and then gets each status that allows a retry. A request's
 // retries keep its idempotency key. A reserve without a key leaves the first job leased.
-func TestPythonRetries(t *testing.T) { forEachPython(t, testRetries) }
-
-func testRetries(t *testing.T, py python) {
+func TestPythonRetries(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	statuses := []int{408, 429, 502, 409}
 	var mu sync.Mutex
@@ -163,33 +157,21 @@ func testRetries(t *testing.T, py python) {
 	job, finish := newLongJob(t)
 	q.push("first", job, "fail once")
 	const settings = `{"RENEWAL_SECONDS":0.05,"LEASE_SECONDS":600,"BACKOFF_SECONDS":0}`
-	w := py.startWorker(t, settings, proxy)
+	w := startTestWorker(t, settings, proxy)
 	poll.Eventually(t, "a renewal succeeds", func() bool { return len(keysOf("extend")) > attempts })
 	finish()
-	keyless := []string{"extend"}
-	keyed := map[string]int{py.ack: 2, "nack": 1} // the number of requests, by operation
-	if py.usesSlot {
-		q.awaitCounts(counts{Done: 3, Failed: 1})
-		keyed[py.ack]++
-		got := keysOf("reserve")[:attempts]
-		if !strings.HasPrefix(got[0], "slot:") || len(slices.Compact(slices.Clone(got))) != 1 {
-			t.Errorf("the first reserve had the keys %q, want one slot key", got)
-		}
-	} else {
-		q.awaitCounts(counts{Reserved: 1, Done: 2, Failed: 1})
-		keyless = append(keyless, "reserve")
-		if lease := q.lease(); string(lease.Value) != "first" || lease.Deliveries != 1 {
-			t.Errorf("the lost reply has left the lease %+v", lease)
-		}
+	q.awaitCounts(counts{Done: 3, Failed: 1})
+	got := keysOf("reserve")[:attempts]
+	if !strings.HasPrefix(got[0], "slot:") || len(slices.Compact(slices.Clone(got))) != 1 {
+		t.Errorf("the first reserve had the keys %q, want one slot key", got)
 	}
 	w.stop()
 	w.rejectLog("lost lease")
 
-	for _, operation := range keyless {
-		if got := keysOf(operation); strings.Join(got, "") != "" {
-			t.Errorf("%s had the keys %q, want none", operation, got)
-		}
+	if got := keysOf("extend"); strings.Join(got, "") != "" {
+		t.Errorf("extend had the keys %q, want none", got)
 	}
+	keyed := map[string]int{"txn": 3, "nack": 1} // the number of requests, by operation
 	for operation, requests := range keyed {
 		got := keysOf(operation)
 		distinct := slices.Compact(slices.Clone(got))
@@ -200,13 +182,12 @@ func testRetries(t *testing.T, py python) {
 }
 
 // A job that runs for longer than its lease is delivered once.
-func TestPythonRenewal(t *testing.T) { forEachPython(t, testRenewal) }
-
-func testRenewal(t *testing.T, py python) {
+func TestPythonRenewal(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	job, finish := newLongJob(t)
 	q.push(job)
-	w := py.startWorker(t, `{"LEASE_SECONDS":3,"RENEWAL_SECONDS":0.1}`, q.node.HTTP)
+	w := startTestWorker(t, `{"LEASE_SECONDS":3,"RENEWAL_SECONDS":0.1}`, q.node.HTTP)
 	w.awaitLog(started(job))
 	pid := fmt.Sprint(":", w.command.Process.Pid)
 	if got := q.lease().Worker; !strings.HasSuffix(got, pid) {
@@ -221,9 +202,8 @@ func testRenewal(t *testing.T, py python) {
 }
 
 // However a lease is lost, the worker reports it and takes the next job.
-func TestPythonLostLease(t *testing.T) { forEachPython(t, testLostLease) }
-
-func testLostLease(t *testing.T, py python) {
+func TestPythonLostLease(t *testing.T) {
+	t.Parallel()
 	giveUp := func(q queue) {
 		_, err := q.client.NackWith(q.t.Context(), "jobs", q.lease().ID, client.NackOptions{Dead: true})
 		must(q.t, err)
@@ -233,7 +213,7 @@ func testLostLease(t *testing.T, py python) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job, "next")
-		w := py.startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w := startTestWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		giveUp(q)
 		w.awaitLog("lost lease")
@@ -244,7 +224,7 @@ func testLostLease(t *testing.T, py python) {
 		q := startQueue(t)
 		job, finish := newLongJob(t)
 		q.push(job, "next")
-		w := py.startWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":300}`, q.node.HTTP)
+		w := startTestWorker(t, `{"LEASE_SECONDS":600,"RENEWAL_SECONDS":300}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		giveUp(q)
 		finish()
@@ -256,7 +236,7 @@ func testLostLease(t *testing.T, py python) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job)
-		w := py.startWorker(t, `{"LEASE_SECONDS":1,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
+		w := startTestWorker(t, `{"LEASE_SECONDS":1,"RENEWAL_SECONDS":0.05}`, q.node.HTTP)
 		w.awaitLog(started(job))
 		q.node.Kill()
 		w.awaitLog("lost lease")
@@ -266,15 +246,14 @@ func testLostLease(t *testing.T, py python) {
 	})
 }
 
-func TestPythonStop(t *testing.T) { forEachPython(t, testStop) }
-
-func testStop(t *testing.T, py python) {
+func TestPythonStop(t *testing.T) {
+	t.Parallel()
 	t.Run("the running job finishes", func(t *testing.T) {
 		t.Parallel()
 		q := startQueue(t)
 		job, finish := newLongJob(t)
 		q.push(job, "next")
-		w := py.startWorker(t, "{}", q.node.HTTP)
+		w := startTestWorker(t, "{}", q.node.HTTP)
 		w.awaitLog(started(job))
 		w.beginStop(syscall.SIGINT)
 		finish()
@@ -286,7 +265,7 @@ func testStop(t *testing.T, py python) {
 		q := startQueue(t)
 		job, _ := newLongJob(t)
 		q.push(job)
-		w := py.startWorker(t, "{}", q.node.HTTP)
+		w := startTestWorker(t, "{}", q.node.HTTP)
 		w.awaitLog(started(job))
 		w.beginStop(syscall.SIGTERM)
 		must(t, w.command.Process.Signal(syscall.SIGTERM))
@@ -297,11 +276,11 @@ func testStop(t *testing.T, py python) {
 		t.Parallel()
 		q := startQueue(t)
 		q.push("late")
-		var pollBody atomic.Value
+		var hasPolled atomic.Bool
 		release := make(chan struct{})
 		proxy := q.startProxy(func(x exchange) {
 			if x.operation == "reserve" {
-				pollBody.Store(x.body)
+				hasPolled.Store(true)
 				select {
 				case <-release:
 				case <-t.Context().Done():
@@ -309,72 +288,60 @@ func testStop(t *testing.T, py python) {
 			}
 			x.forward(x)
 		})
-		w := py.startWorker(t, `{"TIMEOUT_SECONDS":60}`, proxy)
-		poll.Eventually(t, "the worker polls", func() bool { return pollBody.Load() != nil })
+		w := startTestWorker(t, `{"TIMEOUT_SECONDS":60}`, proxy)
+		poll.Eventually(t, "the worker polls", hasPolled.Load)
 		w.beginStop(syscall.SIGTERM)
 		close(release)
 		w.wantExit(0)
 		w.rejectLog("started")
 		q.awaitCounts(counts{Waiting: 1})
-
-		var request struct {
-			WaitMs int `json:"wait_ms"`
-		}
-		must(t, json.Unmarshal(pollBody.Load().([]byte), &request))
-		// TestPackageStopEndsPoll shows that a stop does not wait for a poll with a slot key.
-		if !py.usesSlot && (request.WaitMs == 0 || request.WaitMs > 1000) {
-			t.Errorf("a poll waits for %d ms, and a stop waits for the poll", request.WaitMs)
-		}
 	})
 	t.Run("an outage does not prevent the stop", func(t *testing.T) {
 		t.Parallel()
 		q := startQueue(t)
 		proxy := q.startProxy(func(x exchange) {
-			if x.operation == "ack" || x.operation == py.ack {
+			if x.operation == "ack" || x.operation == "txn" {
 				panic(http.ErrAbortHandler)
 			}
 			x.forward(x)
 		})
 		q.push("job")
-		w := py.startWorker(t, `{"LEASE_SECONDS":1}`, proxy)
-		w.awaitLog(py.ack + " failed")
+		w := startTestWorker(t, `{"LEASE_SECONDS":1}`, proxy)
+		w.awaitLog("txn failed")
 		w.stop()
 		w.awaitLog("the job may run again")
 
 		q.node.Kill()
-		w = py.startWorker(t, "{}", q.node.HTTP)
+		w = startTestWorker(t, "{}", q.node.HTTP)
 		w.awaitLog("reserve failed")
 		w.stop()
 	})
 }
 
-func TestPythonLeavesCutOffNode(t *testing.T) { forEachPython(t, testLeavesCutOffNode) }
-
-func testLeavesCutOffNode(t *testing.T, py python) {
+func TestPythonLeavesCutOffNode(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	q.push("job")
-	py.startWorker(t, "{}", q.startStickyBalancer()).awaitLog(finished("job"))
+	startTestWorker(t, "{}", q.startStickyBalancer()).awaitLog(finished("job"))
 }
 
 // An exception that is not an Exception, such as that of sys.exit, fails only its job.
-func TestPythonJobExits(t *testing.T) { forEachPython(t, testJobExits) }
-
-func testJobExits(t *testing.T, py python) {
+func TestPythonJobExits(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	q.push("exit", "cancel", "next")
-	w := py.startWorker(t, `{"MAX_DELIVERIES":1}`, q.node.URL())
+	w := startTestWorker(t, `{"MAX_DELIVERIES":1}`, q.node.URL())
 	w.awaitLog(finished("next"))
 	w.awaitLog("SystemExit: 0")
 	q.awaitCounts(counts{Done: 1, Failed: 2, Dead: 2})
 }
 
 // A job's child dies of SIGTERM, and does not turn into a second worker when it exits or fails.
-func TestPythonJobForks(t *testing.T) { forEachPython(t, testJobForks) }
-
-func testJobForks(t *testing.T, py python) {
+func TestPythonJobForks(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	q.push("terminate children", "let children exit")
-	w := py.startWorker(t, "{}", q.node.URL())
+	w := startTestWorker(t, "{}", q.node.URL())
 	q.awaitCounts(counts{Done: 2})
 	w.rejectLog("stopping")
 	w.stop()

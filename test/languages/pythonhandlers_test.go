@@ -7,16 +7,15 @@ import (
 )
 
 // Whatever kind of callable the handler is, a job is acknowledged only after it has run.
-func TestPythonHandlerKinds(t *testing.T) { forEachPython(t, testHandlerKinds) }
-
-func testHandlerKinds(t *testing.T, py python) {
+func TestPythonHandlerKinds(t *testing.T) {
+	t.Parallel()
 	failing := []string{"error", "cancel", "exit", "exit in task", "error in thread", "not called"}
 	succeeding := []string{"coroutine", "nested coroutine", "partial", "callable", "awaitable",
 		"future", "generator", "async generator", "own loop"}
 	q := startQueue(t)
 	q.push(failing...)
 	q.push(succeeding...)
-	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/handlers.py", "jobs")
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/handlers.py", "jobs")
 	q.awaitCounts(counts{Done: len(succeeding), Failed: len(failing), Dead: len(failing)})
 	for _, job := range succeeding {
 		w.awaitLog("ran " + job + ".")
@@ -27,9 +26,8 @@ func testHandlerKinds(t *testing.T, py python) {
 
 // The tasks of a failed job end before its nack. The tasks of an earlier job survive, even those
 // that it has started during the failed job.
-func TestPythonFailedJobLeavesNoTask(t *testing.T) { forEachPython(t, testFailedJobLeavesNoTask) }
-
-func testFailedJobLeavesNoTask(t *testing.T, py python) {
+func TestPythonFailedJobLeavesNoTask(t *testing.T) {
+	t.Parallel()
 	failing := []string{"future", "error", "cancel", "exit", "subtask", "exit in cleanup",
 		"generator", "async generator", "use the pool"}
 	q := startQueue(t)
@@ -45,31 +43,21 @@ func testFailedJobLeavesNoTask(t *testing.T, py python) {
 		x.forward(x)
 	})
 	env := []string{"DRYSTONE_ENDPOINTS=" + proxy}
-	running.Store(py.start(t, env, "testdata/leftovers.py", "jobs"))
+	running.Store(startPython(t, env, "testdata/leftovers.py", "jobs"))
 	q.push(failing[0], "open the pool") // The first job finds a loop that the worker has never run.
 	q.push(failing[1:]...)
 	q.push("last")
 	q.awaitCounts(counts{Done: 2, Failed: len(failing), Dead: len(failing)})
 }
 
-// Programs that were written for the released example may open their pool in a job that fails.
-func TestPythonExampleKeepsPoolOfFailedJob(t *testing.T) {
-	t.Parallel()
-	q := startQueue(t)
-	q.push("first", "second")
-	env := []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}
-	pythonExample.start(t, env, "testdata/lazypool.py", "jobs").awaitLog("the pool is open")
-}
-
 // An error that cannot be formatted fails only its job, and the dead letter names its type.
-func TestPythonUnprintableError(t *testing.T) { forEachPython(t, testUnprintableError) }
-
-func testUnprintableError(t *testing.T, py python) {
+func TestPythonUnprintableError(t *testing.T) {
+	t.Parallel()
 	failing := []string{"number", "exit", "cancel", "interrupt", "recursion", "fields"}
 	q := startQueue(t)
 	q.push(failing...)
 	q.push("next")
-	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/errors.py", "jobs")
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + q.node.HTTP}, "testdata/errors.py", "jobs")
 	w.awaitLog("ran next.")
 	q.awaitCounts(counts{Done: 1, Failed: len(failing), Dead: len(failing)})
 	for _, want := range []string{

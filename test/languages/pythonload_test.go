@@ -19,19 +19,13 @@ import (
 // table would be full after about 2,000 jobs.
 func TestPythonLargeJobsUnderKills(t *testing.T) {
 	slow.Nightly(t)
-	for _, py := range pythons {
-		t.Run(py.name, func(t *testing.T) { testLargeJobsUnderKills(t, py) })
-	}
-}
-
-func testLargeJobsUnderKills(t *testing.T, py python) {
 	const jobs, jobBytes, jobsPerKill = 5000, 100_000, 250
 	value := func(i int) string { return fmt.Sprintf("%05d", i) + strings.Repeat("x", jobBytes-5) }
 
 	cluster := e2e.StartUpgraded(t, proc.Options{Flags: []string{"--election", proc.DefaultElection}})
 	producer := e2e.NewClient(t, time.Minute, cluster.URLs()...)
 	start := time.Now()
-	w := py.startWorker(t, "{}", cluster.URLs()...)
+	w := startTestWorker(t, "{}", cluster.URLs()...)
 	var pushing sync.WaitGroup
 	t.Cleanup(pushing.Wait)
 	pushing.Go(func() {

@@ -13,9 +13,8 @@ import (
 
 // A push enqueues its job once, and reports a refusal only if no attempt can have enqueued the job.
 // An idempotency key lists what the proxy does with each attempt; producer.py checks the outcomes.
-func TestPythonPush(t *testing.T) { forEachPython(t, testPush) }
-
-func testPush(t *testing.T, py python) {
+func TestPythonPush(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	e2e.MustCall(t, "PUT", q.node.URL()+"/v1/kv/color", "put", `{"value":"red"}`)
 	var mu sync.Mutex
@@ -46,7 +45,7 @@ func testPush(t *testing.T, py python) {
 			x.forward(x)
 		}
 	})
-	py.start(t, []string{"DRYSTONE_ENDPOINTS=" + proxy}, "testdata/producer.py").wantExit(0)
+	startPython(t, []string{"DRYSTONE_ENDPOINTS=" + proxy}, "testdata/producer.py").wantExit(0)
 
 	const want = `"values":["/wA=","/wA=","/wA=","/wA=","w6k="]`
 	if got := q.node.Get("/v1/stacks/jobs/items"); !strings.Contains(got, want) {
@@ -57,15 +56,14 @@ func testPush(t *testing.T, py python) {
 	if remotes["child"] == remotes["parent"] {
 		t.Errorf("a child has used its parent's connection: %v", remotes)
 	}
-	if got := remotes["thread"] == remotes["parent"]; got != py.poolsConnections {
-		t.Errorf("two threads have used one connection: %v, want %v", got, py.poolsConnections)
+	if remotes["thread"] != remotes["parent"] {
+		t.Errorf("a thread has not reused the idle connection: %v", remotes)
 	}
 }
 
 // After one push has left a node that hangs, other threads and forked children avoid that node too.
-func TestPythonPushSharesFailover(t *testing.T) { forEachPython(t, testPushSharesFailover) }
-
-func testPushSharesFailover(t *testing.T, py python) {
+func TestPythonPushSharesFailover(t *testing.T) {
+	t.Parallel()
 	q := startQueue(t)
 	var hungRequests atomic.Int64
 	hung := q.startProxy(func(exchange) {
@@ -74,7 +72,7 @@ func testPushSharesFailover(t *testing.T, py python) {
 	})
 	// On a busy machine, a push may time out at the real node too. It must not wrap around then.
 	endpoints := hung + strings.Repeat(","+q.node.HTTP, 20)
-	w := py.start(t, []string{"DRYSTONE_ENDPOINTS=" + endpoints}, "testdata/threadproducer.py")
+	w := startPython(t, []string{"DRYSTONE_ENDPOINTS=" + endpoints}, "testdata/threadproducer.py")
 	w.wantExit(0)
 	q.awaitCounts(counts{Waiting: 8})
 	if got := hungRequests.Load(); got != 1 {

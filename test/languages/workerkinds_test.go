@@ -70,7 +70,7 @@ func startGoWorker(r *trial) *worker {
 }
 
 func startPythonWorker(r *trial) *worker {
-	return pythonPackage.start(r.t, r.environment(), "testdata/faultworker.py", r.kind.name,
+	return startPython(r.t, r.environment(), "testdata/faultworker.py", r.kind.name,
 		trialStack, fmt.Sprint(r.lease.Seconds()), fmt.Sprint(r.maxDeliveries))
 }
 

@@ -15,7 +15,7 @@ import (
 
 // createTableOfRelease10 executes the schema that the example offered for copying.
 func (f fixture) createTableOfRelease10() {
-	schema, err := os.ReadFile("examples/outbox/schema.sql")
+	schema, err := os.ReadFile("test/outbox/testdata/schema10.sql")
 	must(f.T, err)
 	f.exec(string(schema))
 }

@@ -1,7 +1,6 @@
-"""One interface to the example worker and to the package. TEST_CLIENT selects either as `client`.
+"""The package with the settings of a test, as `client`.
 
-Settings have the names of the example's constants, such as LEASE_SECONDS. TEST_SETTINGS may hold a
-JSON object of them.
+TEST_SETTINGS may hold a JSON object of settings, such as LEASE_SECONDS; see Package.configure.
 """
 
 import json
@@ -14,7 +13,6 @@ from datetime import timedelta
 from typing import Any
 
 import drystone
-import worker
 from drystone import _cluster, _lease, _worker
 
 
@@ -23,25 +21,6 @@ class Job:
     value: bytes
     deliveries: int
     check_lease: Callable[[], None]
-
-
-class Example:
-    RefusedError = worker.RefusedError
-    UnknownOutcomeError = worker.UnknownOutcomeError
-
-    def configure(self, **settings: float) -> None:
-        for name, value in settings.items():
-            replace(worker, name, value)
-
-    def reconnect(self) -> None:
-        """Let new threads read DRYSTONE_ENDPOINTS again, which those of the example always do."""
-
-    def push(self, stack: str, value: bytes | str, key: str | None = None) -> None:
-        worker.push(stack, value, key=key)
-
-    def work(self, handler: Callable[[Job], object]) -> None:
-        """Run the jobs of the stack that the command line names."""
-        worker.main(lambda job: handler(Job(job.value, job.deliveries, job.check_lease)))
 
 
 class Package:
@@ -93,6 +72,5 @@ def replace(module: object, name: str, value: float) -> None:
     setattr(module, name, value)
 
 
-CLIENTS: dict[str, type[Example] | type[Package]] = {"example": Example, "package": Package}
-client = CLIENTS[os.environ["TEST_CLIENT"]]()
+client = Package()
 client.configure(**json.loads(os.environ.get("TEST_SETTINGS", "{}")))

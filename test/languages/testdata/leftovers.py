@@ -4,14 +4,12 @@ Each such task prints "ended NAME." when it has cleaned up. The job "last" check
 """
 
 import asyncio
-import os
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 
 from adapter import client
 
-# The package cancels the tasks of a failed job, and the example waits for them.
-STEP_SECONDS = 1000 if os.environ["TEST_CLIENT"] == "package" else 0.3
+STEP_SECONDS = 1000  # The package cancels the tasks of a failed job.
 
 requests: "asyncio.Queue[asyncio.Future[None]]" = asyncio.Queue()
 pool: "list[asyncio.Task[None]]" = []

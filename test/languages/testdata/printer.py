@@ -1,4 +1,4 @@
-"""A user's program for the package, without any setting. It prints jobs as the example does."""
+"""A user's program for the package, without any setting. It prints each job's stack and value."""
 
 import sys
 

@@ -1,5 +1,6 @@
 // Command relay moves the rows of the database in TEST_OUTBOX_DATABASE to the nodes in its
-// arguments, until SIGTERM. The tests build it with this tree, and with that of release 0.11.
+// arguments, until SIGTERM. The tests build it with this tree, and with that of the previous
+// release.
 package main
 
 import (
