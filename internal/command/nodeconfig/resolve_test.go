@@ -139,8 +139,8 @@ func TestOptionsAcceptAnEmptyPort(t *testing.T) {
 // machine is taken for its own.
 func TestJoinWithWildcardPeerAdvertisesItsEntry(t *testing.T) {
 	for want, list := range map[string][]string{
-		"advertises 127.0.0.1:7, asks [127.0.0.1:6]":    {"127.0.0.1:6", "127.0.0.1:7"},
-		"advertises :7, asks [192.0.2.1:7 192.0.2.3:7]": {"192.0.2.1:7", "192.0.2.3:7"},
+		"advertises 127.0.0.1:7, asks [127.0.0.1:6]": {"127.0.0.1:6", "127.0.0.1:7"},
+		"they cannot connect to :7":                  {"192.0.2.1:7", "192.0.2.3:7"},
 	} {
 		fields := Input{ID: 2, Join: true, Peer: ":7", Addresses: list}
 		got := addresses(Resolve(options(t, fields, "--insecure-bind")))
