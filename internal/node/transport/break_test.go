@@ -79,11 +79,7 @@ func TestNewBootEndsTheOldOnesConnections(t *testing.T) {
 func TestSecondConnectionOfOneBootIsNoLoss(t *testing.T) {
 	h := newHost(t, 1).start()
 	first := join(h, 1)
-	second := call(h)
-	hello := strangerHello(t, 2)
-	hello.Protocol, hello.To = wire.Protocol, 1
-	second.introduce(hello)
-	second.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))
+	second := dialLink(h, strangerHello(t, 2, 1))
 	first.ended("the connection before")
 	second.say(wire.AppendFrame(nil, beat(2, 1, 3)))
 	h.await("a message over the second", func() bool { return len(h.received[2]) == 1 })

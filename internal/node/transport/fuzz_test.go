@@ -1,13 +1,15 @@
 package transport
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/binary"
 	"hash/crc32"
 	"net"
-	"sync/atomic"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -65,35 +67,69 @@ func (d deaf) Addr() net.Addr            { return &net.TCPAddr{} }
 // speech is a connection from which everything can be read at once.
 type speech struct {
 	*bytes.Reader
-	closed atomic.Bool
+	staysOpen bool // after the last byte, a read blocks until the connection is closed
+	closed    chan struct{}
+	once      sync.Once
+}
+
+func newSpeech(b []byte) *speech {
+	return &speech{Reader: bytes.NewReader(b), closed: make(chan struct{})}
 }
 
 func (s *speech) Read(b []byte) (int, error) {
-	if s.closed.Load() {
-		return 0, net.ErrClosed
+	if s.staysOpen && s.Len() == 0 {
+		<-s.closed
 	}
-	return s.Reader.Read(b)
+	select {
+	case <-s.closed:
+		return 0, net.ErrClosed
+	default:
+		return s.Reader.Read(b)
+	}
+}
+
+func (s *speech) Close() error {
+	s.once.Do(func() { close(s.closed) })
+	return nil
 }
 
 func (s *speech) Write(b []byte) (int, error)      { return len(b), nil }
-func (s *speech) Close() error                     { s.closed.Store(true); return nil }
 func (s *speech) LocalAddr() net.Addr              { return &net.TCPAddr{} }
 func (s *speech) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (s *speech) SetDeadline(time.Time) error      { return nil }
 func (s *speech) SetReadDeadline(time.Time) error  { return nil }
 func (s *speech) SetWriteDeadline(time.Time) error { return nil }
 
+// otherConnection returns the connection that completes the link whose hello begins the stream. It
+// stays silent after its handshake. The result is nil if the stream begins no link for messages.
+func otherConnection(stream []byte) *speech {
+	body, err := wire.ReadFrame(bufio.NewReader(bytes.NewReader(stream)), wire.MaxHelloBytes, nil)
+	if err != nil {
+		return nil
+	}
+	hello, err := wire.DecodeHello(body)
+	if err != nil || hello.Features&(wire.FeatureShip|wire.FeatureJoin) != 0 {
+		return nil
+	}
+	hello.Features ^= wire.FeatureEntries
+	s := newSpeech(wire.AppendHelloReplyFrame(wire.AppendHelloFrame(nil, hello), wire.HelloReply{}))
+	s.staysOpen = true
+	return s
+}
+
 // FuzzConversation sends any bytes to the port for peers. The connection ends. Delivered messages
 // come from the node that said hello, and are for this node. A peer that is not accepted leaves
 // nothing behind.
 func FuzzConversation(f *testing.F) {
-	hello := strangerHello(f, 2)
-	hello.Protocol, hello.To = wire.Protocol, 1
+	hello := strangerHello(f, 2, 1)
 	say := func(h wire.Hello) []byte { return wire.EncodeHello(nil, h) }
 	ok := wire.EncodeHelloReply(nil, wire.HelloReply{})
 	first := wire.EncodeMessage(nil, beat(2, 1, 7))
 	f.Add(script(say(hello), ok, first, first, wire.EncodeMessage(nil, beat(3, 1, 7))))
 	f.Add(script(say(hello), wire.EncodeHelloReply(nil, wire.HelloReply{Code: wire.HelloWiped})))
+	entries := hello
+	entries.Features = wire.FeatureEntries
+	f.Add(script(say(entries), ok, first))
 	ship, join, other := hello, hello, hello
 	ship.Features, join.Features, other.To = wire.FeatureShip, wire.FeatureJoin, 9
 	offer := wire.EncodeShip(nil, wire.ShipOffer{Bytes: 3, Meta: raft.SnapshotMeta{
@@ -106,34 +142,45 @@ func FuzzConversation(f *testing.F) {
 	f.Add(script(say(hello), ok, []byte{wire.Version, 16}, first))
 
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h := newHost(t, 1)
-		h.check = func(theirs wire.Hello) wire.HelloReply {
-			if theirs.Node > 5 {
-				return wire.HelloReply{Code: wire.HelloNotMember, Detail: "nobody knows it"}
-			}
-			return wire.HelloReply{}
+		synctest.Test(t, func(t *testing.T) { checkConversation(t, frames(b)) })
+	})
+}
+
+// checkConversation serves a connection that carries the stream. It needs a simulated clock,
+// because a connection may wait for the other one of its link until pairTimeout.
+func checkConversation(t *testing.T, stream []byte) {
+	h := newHost(t, 1)
+	h.check = func(theirs wire.Hello) wire.HelloReply {
+		if theirs.Node > 5 {
+			return wire.HelloReply{Code: wire.HelloNotMember, Detail: "nobody knows it"}
 		}
-		h.start(func(c *Config) {
-			c.Listener, c.MaxFrameBytes = deaf{make(chan struct{})}, 1<<12
-			c.Join = func(_ context.Context, h wire.Hello) wire.HelloReply {
-				return wire.HelloReply{Grant: h.Incarnation}
-			}
-			c.Accept = func(_ raft.NodeID, _ raft.SnapshotMeta, size int64) (Incoming, error) {
-				return &sink{size: size}, nil
-			}
-		})
-		h.tr.serve(&speech{Reader: bytes.NewReader(frames(b))})
-		for from, messages := range h.told().received {
-			for _, m := range messages {
-				if m.Raft != nil && (m.Raft.From != from || m.Raft.To != 1) {
-					t.Errorf("node %d says %+v", from, m)
-				}
-			}
+		return wire.HelloReply{}
+	}
+	h.start(func(c *Config) {
+		c.Listener, c.MaxFrameBytes = deaf{make(chan struct{})}, 1<<12
+		c.Join = func(_ context.Context, h wire.Hello) wire.HelloReply {
+			return wire.HelloReply{Grant: h.Incarnation}
 		}
-		for _, p := range h.tr.Stats().Peers {
-			if p.ID == 0 || p.ID > 5 {
-				t.Errorf("node %d is refused, and known", p.ID)
-			}
+		c.Accept = func(_ raft.NodeID, _ raft.SnapshotMeta, size int64) (Incoming, error) {
+			return &sink{size: size}, nil
 		}
 	})
+	var serving sync.WaitGroup
+	if other := otherConnection(stream); other != nil {
+		serving.Go(func() { h.tr.serve(other) })
+	}
+	h.tr.serve(newSpeech(stream))
+	serving.Wait()
+	for from, messages := range h.told().received {
+		for _, m := range messages {
+			if m.Raft != nil && (m.Raft.From != from || m.Raft.To != 1) {
+				t.Errorf("node %d says %+v", from, m)
+			}
+		}
+	}
+	for _, p := range h.tr.Stats().Peers {
+		if p.ID == 0 || p.ID > 5 {
+			t.Errorf("node %d is refused, and known", p.ID)
+		}
+	}
 }

@@ -134,8 +134,8 @@ func TestWrongNodeIsRefusedByTheDialer(t *testing.T) {
 func TestHellosRefusedByTheTransport(t *testing.T) {
 	h := newHost(t, 1).start()
 	join(h, 5)
-	good := strangerHello(t, 2)
-	good.Protocol, good.To, good.Boot = wire.Protocol, 1, 5
+	good := strangerHello(t, 2, 1)
+	good.Boot = 5
 	for _, c := range []struct {
 		name   string
 		change func(*wire.Hello)
@@ -188,9 +188,7 @@ func TestWhatIsNoHelloEndsTheConnection(t *testing.T) {
 func TestNothingIsReadBeforeBothAgree(t *testing.T) {
 	h := newHost(t, 1).start()
 	s := call(h)
-	hello := strangerHello(t, 2)
-	hello.Protocol, hello.To = wire.Protocol, 1
-	s.introduce(hello)
+	s.introduce(strangerHello(t, 2, 1))
 	s.say(wire.AppendFrame(nil, beat(2, 1, 1)))
 	s.ended("a message in place of the dialer's verdict")
 	if len(h.told().met)+len(h.told().received) != 0 {
@@ -226,18 +224,24 @@ func accept(t testing.TB, l net.Listener) *stranger {
 	return newStranger(t, conn)
 }
 
-// receive accepts one connection and does the whole handshake, as node 2.
+// receive accepts both connections of a link as node 2, with their whole handshakes, and returns
+// the control connection.
 func receive(t testing.TB, l net.Listener) *stranger {
 	t.Helper()
-	s := accept(t, l)
-	if _, err := wire.ReadFrame(s.r, wire.MaxHelloBytes, nil); err != nil {
-		t.Fatal(err)
+	open := func(features uint64) *stranger {
+		s := accept(t, l)
+		if _, err := wire.ReadFrame(s.r, wire.MaxHelloBytes, nil); err != nil {
+			t.Fatal(err)
+		}
+		hello := strangerHello(t, 2, 1)
+		hello.Features = features
+		s.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{Hello: hello}))
+		if r, err := readReply(s.r); err != nil || r.Code != wire.HelloOK {
+			t.Fatalf("answered %+v, %v", r, err)
+		}
+		return s
 	}
-	hello := strangerHello(t, 2)
-	hello.Protocol, hello.To = wire.Protocol, 1
-	s.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{Hello: hello}))
-	if r, err := readReply(s.r); err != nil || r.Code != wire.HelloOK {
-		t.Fatalf("answered %+v, %v", r, err)
-	}
-	return s
+	control := open(0)
+	control.entries = open(wire.FeatureEntries)
+	return control
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"bufio"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -219,13 +220,15 @@ type stranger struct {
 	net.Conn
 	t testing.TB
 	r *bufio.Reader
+
+	entries *stranger // on a control connection: the entry connection of its link
 }
 
-// strangerHello returns the hello of a node that, like those of release 0.7, has one connection for
-// all messages.
-func strangerHello(t testing.TB, id uint64) wire.Hello {
+// strangerHello returns the hello that the node id sends to the node to.
+func strangerHello(t testing.TB, id, to uint64) wire.Hello {
 	hello := newHost(t, id).hello
-	hello.Knows = api.EntryConnectionSince - 1
+	hello.Protocol = wire.Protocol
+	hello.To = to
 	return hello
 }
 
@@ -263,28 +266,46 @@ func (s *stranger) introduce(h wire.Hello) wire.HelloReply {
 	return r
 }
 
-// join connects and does the whole handshake, as node 2 with that boot number.
+// dialLink opens both connections of a link to h, with their whole handshakes, and returns the
+// control connection.
+func dialLink(h *host, hello wire.Hello) *stranger {
+	h.t.Helper()
+	open := func() *stranger {
+		s := call(h)
+		if r := s.introduce(hello); r.Code != wire.HelloOK {
+			h.t.Fatalf("refused: %+v", r)
+		}
+		s.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))
+		return s
+	}
+	hello.Pair = rand.Uint64()
+	control := open()
+	hello.Features |= wire.FeatureEntries
+	control.entries = open()
+	return control
+}
+
+// join dials a link as node 2 with that boot number, and waits until h has established it.
 func join(h *host, boot uint64) *stranger {
 	h.t.Helper()
-	s := call(h)
-	hello := strangerHello(h.t, 2)
-	hello.Protocol, hello.To, hello.Boot = wire.Protocol, h.hello.Node, boot
-	if r := s.introduce(hello); r.Code != wire.HelloOK {
-		h.t.Fatalf("refused: %+v", r)
-	}
-	s.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))
+	hello := strangerHello(h.t, 2, h.hello.Node)
+	hello.Boot = boot
+	s := dialLink(h, hello)
 	h.await("the stranger", func() bool {
 		return len(h.met) > 0 && h.met[len(h.met)-1].Boot == boot
 	})
 	return s
 }
 
-// ended waits until the other side closes the connection.
+// ended waits until the other side closes the connection, and the entry connection of its link.
 func (s *stranger) ended(why string) {
 	s.t.Helper()
 	if b, err := s.r.ReadByte(); err == nil {
 		s.t.Fatalf("%s: got byte %d", why, b)
 	} else if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
 		s.t.Fatalf("%s: the connection still stands", why)
+	}
+	if s.entries != nil {
+		s.entries.ended(why + ", entry connection")
 	}
 }

@@ -115,7 +115,7 @@ func TestMessagesWaitForAConnectionComingUp(t *testing.T) {
 			t.Errorf("after a failed dial: %+v", s)
 		}
 		h.tr.Send(2, []wire.Message{beat(1, 2, 7)})
-		verdict <- nil
+		close(verdict) // lets the dials of both connections succeed
 		s := receive(t, theirs)
 		body, err := wire.ReadFrame(s.r, 1<<10, nil)
 		if err != nil {
@@ -133,14 +133,11 @@ func TestMessagesWaitForAConnectionComingUp(t *testing.T) {
 // original. Meeting the copy must not lock the original out.
 func TestCopyWithoutAClusterKeepsNobodyOut(t *testing.T) {
 	h := newHost(t, 1).start()
-	hello := strangerHello(t, 2)
-	hello.Protocol, hello.To = wire.Protocol, 1
+	hello := strangerHello(t, 2, 1)
 	ofCopy := hello
 	ofCopy.Cluster = ""
 	ofCopy.Life = 7
-	copied := call(h)
-	copied.introduce(ofCopy)
-	copied.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{}))
+	dialLink(h, ofCopy)
 	h.await("the copy", func() bool { return len(h.met) == 1 })
 	if r := call(h).introduce(hello); r.Code != wire.HelloOK {
 		t.Errorf("the original is refused: %s", r.Detail)

@@ -11,9 +11,9 @@ import (
 	"github.com/drystone-store/drystone/internal/core/wire"
 )
 
-// A dialer opens the control connection first. If both hellos allow it, the dialer then opens the
-// entry connection, with the same Hello.Pair. Both sides establish the link only once they have
-// both connections. They use the hellos of the second handshake, which are the newer ones.
+// A dialer opens the control connection first. It then opens the entry connection, with the same
+// Hello.Pair. Both sides establish the link only once they have both connections. They use the
+// hellos of the second handshake, which are the newer ones.
 
 // pairTimeout is how long an accepted connection waits for the other one of its link.
 const pairTimeout = foreignDialTimeout + handshakeTimeout

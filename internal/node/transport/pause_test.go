@@ -181,7 +181,8 @@ func TestShortLivedConnectionsCountAsFailures(t *testing.T) {
 			receive(t, theirs).Close()
 		}
 		for i, p := range d.pauses(t) {
-			if p < dialPauseMin/2 || p > dialPauseMax {
+			isWithinLink := i%2 == 0 // between the dials of a link's two connections
+			if !isWithinLink && (p < dialPauseMin/2 || p > dialPauseMax) {
 				t.Errorf("pause %d is %v", i, p)
 			}
 		}
@@ -290,6 +291,7 @@ func TestPeerThatOwesAnAnswerIsDialledAnew(t *testing.T) {
 		h.await("to meet it", func() bool { return len(h.met) == 1 })
 		began := time.Now()
 		var sending sync.WaitGroup
+		sending.Go(func() { io.Copy(io.Discard, s.entries.r) }) // a pipe has no buffer for keepalives
 		sending.Go(func() {
 			for h.stats(2).Breaks == 0 {
 				h.tr.Send(2, []wire.Message{beat(1, 2, 1)})

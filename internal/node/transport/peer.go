@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -112,7 +111,7 @@ func (p *peer) send(messages []wire.Message) {
 func (p *peer) sendOn(s *sender, messages []wire.Message) (dropped int) {
 	own := p.sorted[:0]
 	for _, m := range messages {
-		if slices.Contains(s.lanes, p.queue.laneOf(m)) {
+		if p.queue.laneOf(m) == s.lane {
 			own = append(own, m)
 		}
 	}

@@ -48,19 +48,6 @@ func (q *queue) push(m wire.Message, limit, maxFrame int) (dropped int) {
 	return dropped
 }
 
-// take appends the next messages of some lanes to dst, in the order of the lanes. It takes about
-// maxBytes, but at least one message if there is any, and also returns their size.
-func take(dst []wire.Message, lanes []*lane, maxBytes int) (_ []wire.Message, bytes int) {
-	for _, l := range lanes {
-		for len(l.waiting) > 0 && bytes < maxBytes {
-			first := l.shift()
-			bytes += first.bytes
-			dst = append(dst, first.message)
-		}
-	}
-	return dst, bytes
-}
-
 // clear drops all that waits and says how many messages that was.
 func (q *queue) clear() (dropped int) {
 	dropped = q.len()
@@ -71,6 +58,17 @@ func (q *queue) clear() (dropped int) {
 func (l *lane) push(m wire.Message, bytes int) {
 	l.waiting = append(l.waiting, queued{m, bytes})
 	l.bytes += bytes
+}
+
+// take appends the next messages of the lane to dst. It takes about maxBytes, but at least one
+// message if there is any, and also returns their size.
+func (l *lane) take(dst []wire.Message, maxBytes int) (_ []wire.Message, bytes int) {
+	for len(l.waiting) > 0 && bytes < maxBytes {
+		first := l.shift()
+		bytes += first.bytes
+		dst = append(dst, first.message)
+	}
+	return dst, bytes
 }
 
 // shift removes the first message. It clears its place, so that the garbage collector can free the

@@ -52,7 +52,8 @@ func TestQueueKeepsTheLatest(t *testing.T) {
 				push(beat(1, 2, rapid.Uint64().Draw(t, "read")), &urgent)
 			case 7:
 				bytes := rapid.IntRange(1, 1000).Draw(t, "burst")
-				taken, _ := take(nil, []*lane{&q.control, &q.bulk}, bytes)
+				taken, size := q.control.take(nil, bytes)
+				taken, _ = q.bulk.take(taken, bytes-size)
 				writing := 0
 				for _, m := range taken {
 					if writing >= bytes {

@@ -20,28 +20,26 @@ type reader struct {
 	buffer  *bufio.Reader
 	scratch []byte
 
-	watch     *entryWatch // nil if the link has a single connection
-	isControl bool        // the link has two connections, and this is the control connection
+	watch     *entryWatch // shared by the two readers of the link
+	isControl bool        // this is the control connection
 
 	loans uint64        // counts the calls of Config.Borrow (loans)
 	loan  atomic.Uint64 // the number of the loan in progress; 0 while a goroutine reads
 	seen  uint64        // the loan that Reclaim saw last; guarded by peer.mu
 }
 
-func (p *peer) newReader(l *link, input io.Reader) *reader {
+func (p *peer) newReader(l *link, input io.Reader, watch *entryWatch) *reader {
 	return &reader{
 		peer: p, link: l, buffer: bufio.NewReaderSize(input, readBuffer),
-		scratch: make([]byte, 0, handshakeBuffer),
+		scratch: make([]byte, 0, handshakeBuffer), watch: watch,
 	}
 }
 
-// newReaderPair returns the readers of a link with two connections.
+// newReaderPair returns the readers of a link's two connections.
 func (p *peer) newReaderPair(l *link, controlInput, entryInput io.Reader) []*reader {
 	watch := newEntryWatch(p.t.config.Election)
-	entries := p.newReader(l, watchedInput{entryInput, watch})
-	entries.watch = watch
-	control := p.newReader(l, controlInput)
-	control.watch = watch
+	entries := p.newReader(l, watchedInput{entryInput, watch}, watch)
+	control := p.newReader(l, controlInput, watch)
 	control.isControl = true
 	return []*reader{entries, control}
 }
@@ -81,21 +79,20 @@ func (r *reader) run() {
 // for the entryWatch. On the control connection, it blocks while the entry connection is stalled,
 // and fails if the stall lasts too long.
 func (r *reader) checkProgress(batch []wire.Message) ([]wire.Message, error) {
-	p := r.peer
-	switch {
-	case r.isControl:
-		// Time out before the sending node's WriteTimeout closes the link, because only this side can log
-		// the cause of the stall.
-		err := r.watch.awaitProgress(r.link, p.t.config.WriteTimeout*4/5)
-		if errors.Is(err, errStalled) {
-			p.t.warn("stalled", p.id, "small messages from a peer arrive, but its entries do not; check "+
-				"the MTU, and the firewalls between the nodes", "peer", p.id)
-		}
-		if err != nil {
-			return nil, err
-		}
-	case r.watch != nil:
+	if !r.isControl {
 		r.watch.onMessages(len(batch))
+		return batch, nil
+	}
+	// Time out before the sending node's WriteTimeout closes the link, because only this side can log
+	// the cause of the stall.
+	p := r.peer
+	err := r.watch.awaitProgress(r.link, p.t.config.WriteTimeout*4/5)
+	if errors.Is(err, errStalled) {
+		p.t.warn("stalled", p.id, "small messages from a peer arrive, but its entries do not; check "+
+			"the MTU, and the firewalls between the nodes", "peer", p.id)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return batch, nil
 }
@@ -141,7 +138,7 @@ func (r *reader) readBatch() (batch []wire.Message, size int, err error) {
 		}
 		size += wire.HeaderBytes + len(body)
 		if sent, isTally := wire.DecodeTally(body); isTally {
-			if r.isControl { // on other connections, a tally frame only serves as a keepalive
+			if r.isControl { // on the entry connection, a tally frame only serves as a keepalive
 				r.watch.onTally(sent)
 			}
 			continue

@@ -28,7 +28,7 @@ type sender struct {
 	conn    net.Conn
 	socket  *sockets.Conn // nil if the connection cannot be written without blocking
 	write   writeFunc     // encrypts, if the connection has TLS, and calls toSocket
-	lanes   []*lane       // the parts of the peer's queue (control, bulk) that it sends
+	lane    *lane         // the part of the peer's queue (control or bulk) that it sends
 	entries *sender       // on a control connection: the sender of the link's entry connection
 	wake    chan struct{} // something is queued
 
@@ -46,8 +46,8 @@ type sender struct {
 	unsent  []byte // the rest of a direct write, encrypted already
 }
 
-func newSender(p *peer, l *link, conn net.Conn, lanes ...*lane) *sender {
-	s := &sender{peer: p, link: l, conn: conn, lanes: lanes, wake: make(chan struct{}, 1)}
+func newSender(p *peer, l *link, conn net.Conn, lane *lane) *sender {
+	s := &sender{peer: p, link: l, conn: conn, lane: lane, wake: make(chan struct{}, 1)}
 	s.socket, _ = sockets.Wrap(socketOf(conn)).(*sockets.Conn)
 	s.write = writerOf(conn, s.toSocket)
 	return s
@@ -94,8 +94,7 @@ func (s *sender) sendDirect(messages []wire.Message) bool {
 
 // isBusy reports whether earlier messages are still to be written. The caller holds peer.mu.
 func (s *sender) isBusy() bool {
-	isWaiting := func(l *lane) bool { return len(l.waiting) > 0 }
-	return s.writing > 0 || len(s.unsent) > 0 || slices.ContainsFunc(s.lanes, isWaiting)
+	return s.writing > 0 || len(s.unsent) > 0 || len(s.lane.waiting) > 0
 }
 
 // appendTally appends a tally frame to frames if the tally has changed. The tally is the number of
@@ -154,7 +153,7 @@ func (s *sender) run() {
 			p.mu.Unlock()
 			return
 		}
-		messages, s.writing = take(messages[:0], s.lanes, burstBytes)
+		messages, s.writing = s.lane.take(messages[:0], burstBytes)
 		s.writing += len(s.unsent)
 		idle := len(messages)+len(s.unsent) == 0
 		if idle && cap(s.frames) > keepBytes {

@@ -387,8 +387,8 @@ func TestShipNothingMoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	x := newStranger(t, silent)
-	hello := strangerHello(t, 2)
-	hello.Protocol, hello.To, hello.Features = wire.Protocol, 1, wire.FeatureShip
+	hello := strangerHello(t, 2, 1)
+	hello.Features = wire.FeatureShip
 	x.say(wire.AppendHelloReplyFrame(nil, wire.HelloReply{Hello: hello}))
 	x.say(wire.AppendShipFrame(nil, wire.ShipHave{}))
 	var timeout net.Error
@@ -427,8 +427,8 @@ func TestShipRefused(t *testing.T) {
 func dialShip(h *host, s Shipment) *stranger {
 	h.t.Helper()
 	x := call(h)
-	hello := strangerHello(h.t, 3)
-	hello.Protocol, hello.To, hello.Features = wire.Protocol, h.hello.Node, wire.FeatureShip
+	hello := strangerHello(h.t, 3, h.hello.Node)
+	hello.Features = wire.FeatureShip
 	if r := x.introduce(hello); r.Hello.Features&wire.FeatureShip == 0 {
 		h.t.Fatalf("%+v", r)
 	}

@@ -2,11 +2,10 @@
 // program that embeds a node (see AdaptDial).
 //
 // Two nodes have a link for messages in each direction. A link is a control connection and an entry
-// connection (link.go), or a single connection with a node of release 0.7 or older. On each, the
-// dialer sends a Hello. The acceptor answers with its verdict and its own Hello, and the dialer
-// answers with its verdict. After that the dialer only sends and the acceptor only receives. No
-// other message is accepted before both agree, so a node of another cluster, or one with an emptied
-// directory, cannot send a term or a vote.
+// connection (link.go). On each, the dialer sends a Hello. The acceptor answers with its verdict
+// and its own Hello, and the dialer answers with its verdict. After that the dialer only sends and
+// the acceptor only receives. No other message is accepted before both agree, so a node of another
+// cluster, or one with an emptied directory, cannot send a term or a vote.
 //
 // With a Security, a TLS handshake in which both sides show a certificate comes before the Hello.
 //
