@@ -12,7 +12,7 @@ import (
 // has a higher number. This also says that the reply to the last write has arrived, so its row is
 // replaced. A lower number is never executed, so a late copy of an earlier write does no harm.
 //
-// Slots exist from cluster version 2 on. Earlier, and on older nodes, their keys are like others.
+// Slots exist from cluster version 2 on. In earlier entries, their keys are like any others.
 
 const (
 	slotPrefix    = "slot:"

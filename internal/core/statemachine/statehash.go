@@ -24,7 +24,7 @@ func (s *State) machineHash() uint64 {
 }
 
 // tablesHash mixes the State's own data into the machine's hash. It leaves out the fields that the
-// state's snapshot format lacks, so that older releases compute the same hash.
+// state's snapshot format lacks, so that a replay of old entries computes their original hashes.
 func (s *State) tablesHash(machine uint64) uint64 {
 	h := Mix(Mix(machine, s.point.Index), s.point.Term)
 	h = Mix(Mix(h, s.point.Op), s.point.LogTime)
@@ -54,8 +54,8 @@ func (s *State) tablesHash(machine uint64) uint64 {
 	return Mix(h, s.point.Calendar)
 }
 
-// snapshotFormat returns the oldest snapshot format that can hold the state, so that older releases
-// can read the snapshot for as long as possible.
+// snapshotFormat returns the oldest snapshot format that can hold the state. That choice must not
+// change: tablesHash depends on it, and Restore verifies it.
 func (s *State) snapshotFormat() byte {
 	if s.point.ClockFloor > 0 || s.settings.HasScriptLimits() {
 		return 9

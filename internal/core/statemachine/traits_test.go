@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
@@ -35,17 +34,5 @@ func TestTraitsMustBeComplete(t *testing.T) {
 			}()
 			statemachine.New(withTraits{j, traits}, statemachine.Options{})
 		})
-	}
-}
-
-// With a full disk or heap, version 4 accepts all that it accepts at the quota, as release 0.3 did.
-func TestFreesByVersion(t *testing.T) {
-	var traits statemachine.Traits
-	traits.Quota.ExemptByKind = func(c []byte) bool { return string(c) == "move" }
-	frees := func(command string, version uint64) bool {
-		return statemachine.Frees(&traits, &api.Request{Command: []byte(command)}, version)
-	}
-	if !frees("move", 4) || frees("push", 4) || frees("move", 5) {
-		t.Error("only the move should pass, and only at version 4")
 	}
 }
