@@ -45,7 +45,7 @@ func TestRemovedNodeReportsNoEarlyIndex(t *testing.T) {
 	}
 }
 
-// Release 0.6 reads and writes these bodies as an AdminRequest and an AdminReply.
+// Nodes of the previous release read and write the same bodies.
 func TestCallBodiesKeepTheirJSON(t *testing.T) {
 	applied := callStatus{Outcome: api.Applied}
 	outcome := string(encode(api.Applied))

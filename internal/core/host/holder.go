@@ -50,7 +50,7 @@ func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 		}
 		responds := func(m api.MemberStatus) bool { return m.ID == node && m.Responding }
 		p.index = list.Index
-		heldMs, hasAge := list.HeldMs[node] // a leader of an older release does not send HeldMs
+		heldMs, hasAge := list.HeldMs[node] // it is missing until the leader has applied the admission
 		isResponding := slices.ContainsFunc(list.Members, responds)
 		p.isLost = heldMs > h.now-p.arrivedAt && !isResponding
 		p.isNew = hasAge && heldMs < h.now-p.arrivedAt && isResponding
@@ -59,8 +59,7 @@ func (r *adminRelay) pinHolder(h *Host, timeoutMs uint64) {
 
 // finishPinning writes the incarnation that holds the node ID into a request to replace that
 // member, once this node is up to date. If no incarnation holds the ID, the request would change
-// nothing, so it is answered here. It must not be sent, because a leader of an older release would
-// remove a node that joins later.
+// nothing, so it is answered here.
 func (r *adminRelay) finishPinning(h *Host, s *raft.Status) {
 	node, p := r.request.Node, r.pin
 	held, hasHolder := h.applied.Roster.Holder(node)

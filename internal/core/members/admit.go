@@ -71,12 +71,8 @@ func admit(q api.AdminRequest, c *Configuration, f *Facts) (*Configuration, *Ref
 //
 // A member is confirmed once it is known to have stored its admission. The leader may have missed
 // that, if the member has been down since the leader's process started. A copy of the member's
-// directory can then take its place. This can happen to a learner that is not promoted yet, to a
-// non-voter before cluster version 8, and to a founder whose directory was copied after it had met
-// another founder.
-//
-// A leader of release 0.6 dismisses no predecessor. Under such a leader, a node that has crashed
-// during its join needs `member replace`.
+// directory can then take its place. This can happen to a learner that is not promoted yet, and to
+// a founder whose directory was copied after it had met another founder.
 func predecessor(q api.AdminRequest, c *Configuration, f *Facts) (held Entry, found bool) {
 	held, _ = c.Roster.Holder(q.Node)
 	if q.Node == 0 {

@@ -10,16 +10,15 @@ import (
 // TestRestoredRefusals: both nodes name the same cause when restored data does not fit a peer.
 func TestRestoredRefusals(t *testing.T) {
 	old, other := strings.Repeat("0d", 16), strings.Repeat("0e", 16)
-	restored := wire.Hello{Node: 2, Origin: old, OriginIndex: 3, Service: "jobs", Knows: 4}
+	restored := wire.Hello{Node: 2, Origin: old, OriginIndex: 3, Service: "jobs"}
 	for want, peer := range map[string]wire.Hello{
-		"":                                 {Service: "jobs", Knows: 4},
-		"belongs to the old cluster":       {Cluster: old, Knows: 3},
-		"old cluster " + old:               {Cluster: old, Origin: other, Knows: 4},
-		"belongs to cluster " + other:      {Cluster: other, Knows: 4},
-		"restored from different data":     {Origin: old, OriginIndex: 4, Knows: 4},
-		`runs the service "drystone"`:      {Service: "drystone", Knows: 4},
-		"runs an older drystone":           {Knows: 3},
-		"invalid description of its resto": {Origin: "x", Knows: 4},
+		"":                                 {Service: "jobs"},
+		"belongs to the old cluster":       {Cluster: old},
+		"old cluster " + old:               {Cluster: old, Origin: other},
+		"belongs to cluster " + other:      {Cluster: other},
+		"restored from different data":     {Origin: old, OriginIndex: 4},
+		`runs the service "drystone"`:      {Service: "drystone"},
+		"invalid description of its resto": {Origin: "x"},
 	} {
 		for _, peer.Node = range []uint64{1, 3} {
 			got := CheckOrigin(restored, peer)

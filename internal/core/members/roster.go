@@ -16,12 +16,12 @@ type Entry struct {
 	Incarnation string // "": the ID is vacant
 	Peer        string // the address that it advertised last; "": not known
 
-	// From cluster version 7 on. A replacement inherits these from its predecessor.
+	// A replacement inherits these from its predecessor.
 	Name     string // "": the member has none
 	NonVoter bool   // the member stays a learner until an operator promotes it
 	Promoted bool   // it was a non-voter, and its own request never makes it one again
 
-	// Confirmed marks a non-voter that has taken part, from cluster version 8 on. Any other learner
+	// Confirmed marks a non-voter that has taken part. Any other learner
 	// is confirmed by its promotion.
 	Confirmed bool
 }

@@ -26,9 +26,8 @@ import (
 //	1 + length  name         from version 2 on: length and the member's name, UTF-8; empty if it
 //	                         has none
 //
-// A node writes the lowest version that holds the entries. Version 2 requires cluster version 7,
-// and version 3 cluster version 8. When a member is replaced, the replacement inherits the old
-// member's role and name.
+// A node writes the lowest version that holds the entries. When a member is replaced, the
+// replacement inherits the old member's role and name.
 //
 // A node ID has several entries if its node has been replaced, and belongs to the newest
 // incarnation among them. That incarnation is a current member if the configuration lists the ID as
@@ -40,8 +39,8 @@ import (
 // The formats of a roster. An encoded roster begins with its format.
 const (
 	plainFormat     = 1
-	extendedFormat  = 2 // entries have flags and a name; from cluster version 7 on
-	confirmedFormat = 3 // some entry has flagConfirmed; from cluster version 8 on
+	extendedFormat  = 2 // entries have flags and a name
+	confirmedFormat = 3 // some entry has flagConfirmed
 )
 
 // The flags of an entry, from extendedFormat on.

@@ -19,6 +19,7 @@ func restarted(c Config) *Membership {
 		{Node: 1, Incarnation: who("1"), Peer: "old:1"}, {Node: 2, Incarnation: who("2"), Peer: "old:2"},
 		{Node: 3, Incarnation: who("3"), Peer: "old:3"},
 	})
+	c.Hello.Knows = api.ClusterVersion
 	m := start(id, c)
 	follow(m, 1, members.ConfigurationOf(members.First(id)))
 	return m
@@ -28,6 +29,7 @@ func restarted(c Config) *Membership {
 func helloOf(m *Membership, node uint64, address string) wire.Hello {
 	return wire.Hello{
 		Node: node, To: 1, Incarnation: who(fmt.Sprint(node)), Cluster: m.identity.Cluster, Peer: address,
+		Knows: api.ClusterVersion,
 	}
 }
 
@@ -113,7 +115,7 @@ func TestSearchTriesTheSourceAddress(t *testing.T) {
 }
 
 func TestSearchAsksPeersWhereTheyReachAMember(t *testing.T) {
-	m := restarted(Config{Hello: wire.Hello{Knows: api.ClusterVersion}})
+	m := restarted(Config{})
 	m.Met(2, helloOf(m, 3, "old:3"))
 	m.Reached(3, "ip:3")
 	if got := m.Routes(); got != `{"3":"ip:3"}` {
@@ -163,7 +165,7 @@ func TestSearchForgetsARoute(t *testing.T) {
 }
 
 func TestSearchReportsNoRouteToALostPeer(t *testing.T) {
-	m := restarted(Config{Hello: wire.Hello{Knows: api.ClusterVersion}})
+	m := restarted(Config{})
 	m.Met(2, helloOf(m, 3, "old:3"))
 	m.Reached(3, "ip:3")
 	m.Lost(3)

@@ -183,7 +183,7 @@ func (m *Membership) announcement(node uint64) members.Contact {
 		h, connected = c.hello, c.connected
 	}
 	return members.Contact{
-		Node: node, Incarnation: h.Incarnation, Address: h.Peer, Name: h.Name, Supports: h.Supports(),
+		Node: node, Incarnation: h.Incarnation, Address: h.Peer, Name: h.Name,
 		Connected: connected, TookPart: h.Cluster != "", HasRESP: h.RESP != "",
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -73,6 +74,7 @@ func FuzzHello(f *testing.F) {
 		{Node: 4, To: 1, Incarnation: who("d"), Cluster: storage.Identity{}.Form(founders).Cluster},
 		{Node: 3, To: 1, Incarnation: who("8"), Peer: "\n", HTTP: "h:1", RESP: "h:2"},
 	} {
+		h.Knows = api.ClusterVersion
 		f.Add(wire.EncodeHello(nil, h))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

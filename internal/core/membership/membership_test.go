@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -33,7 +34,8 @@ func follow(m *Membership, now uint64, c *members.Configuration) {
 // founder is a node of a first start, whose cluster has so many nodes.
 func founder(node uint64, nodes int) *Membership {
 	c := Config{
-		Hello: wire.Hello{Peer: "told", Knows: 1}, Cluster: map[uint64]string{}, ElectionMs: 100,
+		Hello:   wire.Hello{Peer: "told", Knows: api.ClusterVersion},
+		Cluster: map[uint64]string{}, ElectionMs: 100,
 	}
 	for n := range uint64(nodes) {
 		c.Cluster[n+1] = "given"
@@ -46,6 +48,7 @@ func founder(node uint64, nodes int) *Membership {
 func hello(node uint64, incarnation string) wire.Hello {
 	return wire.Hello{
 		Node: node, To: 1, Incarnation: who(incarnation), Boot: 1, Peer: "told:" + incarnation,
+		Knows: api.ClusterVersion,
 	}
 }
 
@@ -147,12 +150,12 @@ func TestAFormerMemberKnowsTooLittle(t *testing.T) {
 	m, inForce := formed(t)
 	for node, incarnation := range map[uint64]string{2: "b", 3: "c"} {
 		h := hello(node, incarnation)
-		h.Cluster, h.Knows = m.Identity().Cluster, 2
+		h.Cluster = m.Identity().Cluster
 		m.Met(2, h)
 	}
 	inForce.Voters = []raft.NodeID{2, 3}
 	m.inForce = members.ConfigurationOf(inForce)
-	for _, knows := range []uint64{1, 2} {
+	for _, knows := range []uint64{api.ClusterVersion - 1, api.ClusterVersion} {
 		m.config.Hello.Knows = knows
 		if got := m.agreedVersion(); got != knows {
 			t.Errorf("it knows %d, and all know %d", knows, got)

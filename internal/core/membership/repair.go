@@ -118,8 +118,6 @@ func formatObstacle(address string, r *wire.HelloReply, cluster string) string {
 		return "the node at " + address + " is not a member of this cluster"
 	case r.Code == wire.HelloQuarantined:
 		return fmt.Sprintf("node %d is damaged too", r.Hello.Node)
-	case r.Code == wire.HelloOK || r.Code == wire.HelloUsed: // it took the request for a join
-		return fmt.Sprintf("node %d runs a release without self-repair", r.Hello.Node)
 	}
 	return r.Detail
 }
@@ -217,9 +215,6 @@ func (m *Membership) repairReply(h wire.Hello, r api.AdminReply) wire.HelloReply
 		reply.Code = wire.HelloRemoved
 	case api.CodeMemberExists:
 		reply.Code = wire.HelloWiped
-	case api.CodeBadCommand:
-		reply.Code, reply.Detail = wire.HelloWiped, fmt.Sprintf("the leader runs a release without "+
-			"self-repair, so upgrade it, or run `drystone member replace %d`", h.Node)
 	case api.CodeNoLeader, api.CodeOutcomeUnknown:
 		reply.Detail = fmt.Sprintf("node %d has no leader with a majority", self)
 	case api.CodeBootstrapping, api.CodeDraining, api.CodeQuarantined:

@@ -30,7 +30,6 @@ func answerFrom(m *Membership, code wire.HelloCode, grant string) *wire.HelloRep
 }
 
 // TestRepairOnlyAfterCommit: no answer but HelloVacant from the node's own cluster touches a file.
-// A node of release 0.2 takes the request for a join, and answers HelloOK.
 func TestRepairOnlyAfterCommit(t *testing.T) {
 	m := checked(2, nil, storage.Finding{Damage: someDamage})
 	for _, r := range []*wire.HelloReply{

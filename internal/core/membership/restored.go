@@ -83,8 +83,7 @@ func (c *contact) keepRefusal(verdict wire.HelloReply) {
 }
 
 // explainRefusal returns a peer's refusal r, or a more accurate one if restored data is the real
-// cause. For example, a peer of release 0.2 mistakes a restored directory for an emptied one, and
-// so gives the wrong advice.
+// cause.
 func (m *Membership) explainRefusal(r wire.HelloReply) wire.HelloReply {
 	if r.Hello.Node == 0 || r.Code == wire.HelloWrongNode {
 		return r

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -16,14 +17,15 @@ var oldData = storage.Origin{Cluster: who("f"), Index: 7, Term: 2}
 func oldMember() wire.Hello {
 	h := hello(4, "d")
 	h.Cluster = oldData.Cluster
-	h.Knows = 15
+	h.Knows = api.ClusterVersion
 	return h
 }
 
 // exposedFounder starts node 1 of a new cluster, at an address that other machines can reach.
 func exposedFounder(origin storage.Origin, nodes int) *Membership {
 	c := Config{
-		Hello: wire.Hello{Peer: "own", Knows: 15}, Cluster: map[uint64]string{}, IsExposed: true,
+		Hello:   wire.Hello{Peer: "own", Knows: api.ClusterVersion},
+		Cluster: map[uint64]string{}, IsExposed: true,
 	}
 	for n := range uint64(nodes) {
 		c.Cluster[n+1] = "given"
@@ -91,7 +93,7 @@ func TestCallersNeverDelayARestore(t *testing.T) {
 	empty := exposedFounder(storage.Origin{}, 2)
 	empty.Check(1, oldMember())
 	restored := hello(2, "b")
-	restored.Knows = 15
+	restored.Knows = api.ClusterVersion
 	restored.Origin = oldData.Cluster
 	restored.OriginIndex = uint64(oldData.Index)
 	restored.OriginTerm = uint64(oldData.Term)
@@ -156,7 +158,8 @@ func loneNode(origin storage.Origin) *Membership {
 	id := storage.Identity{Node: 1, Incarnation: who("a"), Origin: origin}
 	id = id.Form([]storage.PeerIdentity{self})
 	m := start(id, Config{
-		Hello: wire.Hello{Peer: "own", Knows: 15}, Hints: []string{"listed", "own"},
+		Hello:   wire.Hello{Peer: "own", Knows: api.ClusterVersion},
+		Hints:   []string{"listed", "own"},
 		Cluster: map[uint64]string{1: "listed", 2: "own"}, // the entry of its ID is not its own
 	})
 	m.AskListed(1000, members.ConfigurationOf(members.First(id)))

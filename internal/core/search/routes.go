@@ -35,7 +35,7 @@ func HasRoutes(encoded string) bool { return len(encoded) > len("{}") }
 func (s *Search) takeRoutes(encoded string, f Facts) {
 	var routes map[uint64]string
 	if json.Unmarshal([]byte(encoded), &routes) != nil {
-		return // a peer of release 0.7 or older sends an empty string
+		return // a node that is not a member sends an empty string
 	}
 	for _, peer := range f.Peers {
 		address := routes[peer.Node]

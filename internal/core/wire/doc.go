@@ -30,32 +30,32 @@
 //
 //   - 16 Forward: u64 EncodedAt, bytes Batch.
 //   - 17 Refusal: u64 Boot, u64 Number, u64 Leader, bytes Code.
-//   - 18 ReadAsk: u64 ID; tagged: 1 Space of the node, 3 LagMs of its applier (u64; from cluster
-//     version 5 on), 5 Term of the node (u64; from cluster version 9 on).
+//   - 18 ReadAsk: u64 ID; tagged: 1 Space of the node, 3 LagMs of its applier, 5 Term of the node
+//     (u64 each).
 //   - 19 ReadAnswer: u64 ID, u64 Index, u64 Flight, u64 Clock, flags: 1 OK; tagged: 1 Space of a
-//     majority, 2 LogTime, 4 Calendar: a correction of the wall clock that the log lacks, from
-//     cluster version 6 on (u64 each).
+//     majority, 2 LogTime, 4 Calendar: a correction of the wall clock that the log lacks (u64
+//     each).
 //   - 20 Call: u64 ID, bytes Body in JSON: an api.AdminRequest, or by its op a forwarded read, a
 //     hash check, a handover, a stop or a reach (package host).
 //   - 21 CallReply: u64 ID, bytes Body in JSON: an api.AdminReply, or the reply to a read, a hash
 //     check, a handover, a stop or a reach.
 //   - 22 ClockAsk: u64 Term, u64 AskedAt, u64 a node with a wrong clock or 0, u64 its error in ms
-//     (signed); from the entry that raises the cluster version to 6 on, and just before it.
+//     (signed).
 //   - 23 ClockAnswer: u64 Term, u64 AskedAt, u64 UnixMs.
-//   - 24 BatchAsk: u64 ID, u64 Boot, u64 Number; from cluster version 9 on.
+//   - 24 BatchAsk: u64 ID, u64 Boot, u64 Number.
 //   - 25 BatchMissing: u64 ID, u64 Commit.
 //   - 32 Hello: u32 Protocol, u64 Node, u64 To, u64 Boot; tagged: 1 Cluster, 2 Incarnation, 3 Peer,
 //     4 HTTP, 5 RESP (UTF-8), 6 Features, 7 Life (u64), 8 Knows (u64): the highest cluster version
 //     that the node supports; 1 if absent, 9 Origin, 10 OriginIndex, 11 OriginTerm (u64 each):
 //     restored data, 12 Service, 13 MaxVersion (u64), 14 Sentinel (UTF-8), 15 StartedMs (u64, Unix
-//     time): both only for Sentinel, and absent up to release 0.4, 16 Name (UTF-8), 17 NonVoter:
-//     the Incarnation of a node that asks to join as a non-voter, in place of tag 2, so that an
-//     older release refuses it, 18 Founders: the list that a node without a cluster has from
-//     Node.Bootstrap, as a sorted JSON array, 19 Lineup (UTF-8), 20 Pair (u64), 21 Routes (UTF-8).
+//     time): both only for Sentinel, 16 Name (UTF-8), 17 NonVoter: the Incarnation of a node that
+//     asks to join as a non-voter, in place of tag 2, 18 Founders: the list that a node without a
+//     cluster has from Node.Bootstrap, as a sorted JSON array, 19 Lineup (UTF-8), 20 Pair (u64), 21
+//     Routes (UTF-8).
 //   - 33 HelloReply: tagged: 1 Code, 2 Detail (UTF-8), 3 Hello (the body of a Hello), 4 Grant
 //     (JSON: cluster, peers, admitted, boots, addresses, origin, node, match).
-//   - 34 Tally: u64 the number of messages sent on the entry connection; see EntryWatch. With
-//     FeatureKeepalives, the entry connection carries it too, and its number is ignored there.
+//   - 34 Tally: u64 the number of messages sent on the entry connection; see EntryWatch. The entry
+//     connection carries it too, as a keepalive, and its number is ignored there.
 //   - 48 ShipOffer: u64 Bytes, u64 LastIncludedIndex, u64 LastIncludedTerm, bytes Members.
 //   - 49 ShipHave: u64 Bytes, u32 Sum.
 //   - 50 ShipChunk: u64 Offset, bytes Data: 256 KiB at most.

@@ -108,12 +108,11 @@ func TestHellosThatNobodyWritesAreRefused(t *testing.T) {
 	}
 }
 
-// Release 0.5 skips the tag of a non-voter. It must then find no incarnation, or it would admit a
-// voter.
-func TestHelloOfNonVoterHasNoIncarnationForOlderReleases(t *testing.T) {
+// The previous release expects a non-voter's incarnation in the tag of the non-voter.
+func TestHelloOfNonVoterHasItsIncarnationInItsTag(t *testing.T) {
 	const incarnation = "0123456789abcdef0123456789abcdef"
 	body := EncodeHello(nil, Hello{Node: 4, Incarnation: incarnation, NonVoter: true})
-	body[len(body)-len(incarnation)-5] = 200 // a tag that this release does not know either
+	body[len(body)-len(incarnation)-5] = 200 // a tag that this release does not know
 	if got, err := DecodeHello(body); err != nil || got != (Hello{Node: 4}) {
 		t.Errorf("got %+v, %v", got, err)
 	}

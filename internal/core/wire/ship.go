@@ -14,7 +14,7 @@ import (
 // whole chunks, so a slow connection must last for one of them.
 const ShipChunkBytes = 32 << 10
 
-// MaxShipBytes bounds the body of every ShipMessage. Release 0.2 sends chunks of 256 KiB.
+// MaxShipBytes bounds the body of every ShipMessage.
 const MaxShipBytes = 256<<10 + 4<<10
 
 // ShipMessage is one of ShipOffer, ShipHave, ShipChunk, ShipEnd, ShipVerdict and ShipAlive.
