@@ -39,8 +39,7 @@ func (r *Replica) handOver() {
 		return
 	}
 	// Prefer the voter that was offered the leadership longest ago, so that the voters are tried in
-	// turn. A voter may refuse because it is behind, and before api.LagSince the leader cannot know
-	// that, because voters do not report their lag.
+	// turn. A transfer may fail for a reason that the voter's reports do not show.
 	best := slices.MaxFunc(able, func(a, b raft.Progress) int {
 		return cmp.Or(cmp.Compare(l.peers[b.ID].offeredAt, l.peers[a.ID].offeredAt),
 			cmp.Compare(a.Match, b.Match))
