@@ -43,7 +43,7 @@ func (r *Replica) fits(q *api.Request, s api.Space) bool {
 		return s == api.SpaceEnough || len(q.Command) <= s.Largest()
 	}
 	// Frees gets a copy. Passing q itself would move every request of Submit to the heap.
-	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(new(*q), r.version)
+	return s == api.SpaceLow && r.config.Frees != nil && r.config.Frees(new(*q))
 }
 
 // refusePending refuses what was never sent and has no room any more.

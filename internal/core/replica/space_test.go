@@ -136,7 +136,7 @@ func TestLargeRequest(t *testing.T) {
 // TestWhatFrees: where there is little room, what gives some back is taken.
 func TestWhatFrees(t *testing.T) {
 	o := defaults(1, 62)
-	o.config.Frees = func(q *api.Request, _ uint64) bool { return q.Kind == api.MachineCommand }
+	o.config.Frees = func(q *api.Request) bool { return q.Kind == api.MachineCommand }
 	w, l := quiet(t, o)
 	w.fill(api.SpaceLow, l)
 	taken := w.submit(l, 1000)
@@ -151,7 +151,7 @@ func TestWhatFrees(t *testing.T) {
 // A follower that has not heard yet that no room is left must not resend a refused pop for ever.
 func TestRefusedBatchIsNotResent(t *testing.T) {
 	o := defaults(5, 64)
-	o.config.Frees = func(q *api.Request, _ uint64) bool { return q.Kind == api.MachineCommand }
+	o.config.Frees = func(q *api.Request) bool { return q.Kind == api.MachineCommand }
 	w, l := quiet(t, o)
 	rest := w.others(l)
 	refusals := 0
