@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/search"
 	"github.com/drystone-store/drystone/internal/core/wire"
@@ -108,12 +107,12 @@ func (w *world) mayOutdateSecondDNS() {
 	second.outdateDNS()
 }
 
-// allTellRoutes reports whether all machines are members that report their routes (see
-// api.RoutesSince), and none of them is under repair.
+// allTellRoutes reports whether all machines report their routes: each is a member, and none is
+// under repair.
 func (w *world) allTellRoutes() bool {
 	f := w.check.latest()
 	return f != nil && len(w.machinesOf(f)) == len(w.hosts) &&
-		every(w.hosts, func(h *server) bool { return h.knows >= api.RoutesSince && !h.isRepairing() })
+		every(w.hosts, func(h *server) bool { return !h.isRepairing() })
 }
 
 // staleMachinesMeet reports whether the machines with stale DNS entries have found each other.
@@ -189,7 +188,7 @@ func (h *server) addList(c *membership.Config, isMember bool) {
 		return
 	}
 	w.reach(markListReordered)
-	if h.hasMoved && h.knows >= api.RoutesSince {
+	if h.hasMoved {
 		c.Hello.Peer = pick(r, c.Hints...)
 		c.AddressSource = membership.AddressGuessed
 		w.reachIf(c.Hello.Peer != h.address, markWrongGuess)

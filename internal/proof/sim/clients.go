@@ -289,7 +289,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			a.options.Kind = api.RequestQuery
 		}
 		a.options.Timed = op.redis
-		a.needsTime = op.redis && !op.stale && w.leadersHaveVersion(api.ForwardedTimeSince)
+		a.needsTime = op.redis && !op.stale
 		if op.stale {
 			a.options.Consistency = api.Stale
 			if c.random.below(2) == 0 {

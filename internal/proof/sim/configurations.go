@@ -96,7 +96,7 @@ func (c *checker) noted(h *server, e *raft.Entry, leads bool) {
 		c.checkFitToVote(h, f, e.Index)
 		c.enoughLeft(h, f, e.Index)
 		c.sparesConnected(h, f)
-		c.checkNonVoterVersion(h, f)
+		c.checkConfirmations(h, f)
 		c.world.turn(h, f)
 	}
 }

@@ -81,8 +81,7 @@
 //   - Fit To Vote: a new voter has the entry that admitted it, and all entries that were committed
 //     10 s ago. It has space for writes, unless the other voters lack that too.
 //   - Non-Voters: a member that joined as a non-voter stays one, also when it is replaced or
-//     repaired, until an operator promotes it; no flag changes a member's role, and there are no
-//     non-voters before cluster version 7.
+//     repaired, until an operator promotes it; no flag changes a member's role.
 //   - Voters Only: only voters campaign and lead; a removed leader steps down once its removal is
 //     committed.
 //   - Safe Repair: a quarantined node changes no file until its removal is committed, and no repair
@@ -91,8 +90,8 @@
 //     takes part again.
 //   - No Disruption: a node with a live leader ignores other candidates, and only the target of a
 //     transfer claims to be one.
-//   - Names: a name has one owner, from cluster version 7 on; a replacement gets the ID of its
-//     name; a free name is registered or admitted in the end.
+//   - Names: a name has one owner; a replacement gets the ID of its name; a free name is registered
+//     or admitted in the end.
 //   - Added First: a waiting node is admitted only at an operator's request, or under a vacant ID.
 //   - Told Of Membership: the response to a membership request is correct.
 //   - Cluster Version: the cluster version rises only when every member supports the new one.

@@ -63,7 +63,7 @@ func (c *clients) keyed(op *operation) {
 // slot, even a freed one: a later write in the slot may have replaced the reply.
 func (c *clients) giveToken(op *operation, tries int) {
 	if tries%2 == 0 && op.done != nil && op.key != "" && op.scope == "" && op.session == nil &&
-		!strings.HasPrefix(op.key, "slot:") && !op.shared && c.world.truth.Version >= api.OwnersSince {
+		!strings.HasPrefix(op.key, "slot:") && !op.shared {
 		op.scope, op.moved = "t1", true
 		c.world.reach(markMovedToToken)
 	}

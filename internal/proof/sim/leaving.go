@@ -83,7 +83,7 @@ func (w *world) leavingOver() bool {
 	took := w.now - t.began
 	switch t.step {
 	case leavingOff:
-		if w.Options.Seed%4 < 2 || w.truth.Version < api.ReachCallsSince {
+		if w.Options.Seed%4 < 2 {
 			return true
 		}
 		if !w.fitForLeavingTrial() {

@@ -25,7 +25,7 @@ func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 		Random:     uint32(mix(w.Options.Seed, h.life())),
 		ElectionMs: h.memberClock().Election,
 	}
-	if h.comparesLineups() {
+	if w.comparesLineups() {
 		c.Hello.Features = wire.FeatureLineups
 	}
 	h.addList(&c, opened.Identity.Cluster != "")

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// uniqueNames is the property that a name has one owner, that no name is recorded before cluster
-	// version 7, and that a node without an ID gets the ID that belongs to its name.
+	// uniqueNames is the property that a name has one owner, and that a node without an ID gets the ID
+	// that belongs to its name.
 	uniqueNames = "Names"
 	// addedFirst is the property that a waiting node is admitted only at an operator's request, or
 	// under a vacant ID.
@@ -69,7 +69,7 @@ func (h *server) drawNaming() {
 	default:
 		n.name = fmt.Sprintf("m%d", h.index+1)
 	}
-	if h.index < w.plan.nodes || h.knows < api.NamesSince {
+	if h.index < w.plan.nodes {
 		return
 	}
 	n.waits = r.below(2) == 0
@@ -83,8 +83,7 @@ func (h *server) drawNaming() {
 // waiting node without an ID, sometimes under another name. The members still dial its address.
 func (h *server) redrawNaming() {
 	w, n := h.world, &h.naming
-	if n.name == "" || w.plan.churn == 0 || w.truth.Version < api.NamesSince ||
-		n.random.below(4) == 0 {
+	if n.name == "" || w.plan.churn == 0 || !w.truth.SettingsSet || n.random.below(4) == 0 {
 		return
 	}
 	h.listed = nil
@@ -97,9 +96,7 @@ func (h *server) redrawNaming() {
 
 // addNaming adds a machine's flags to the configuration of a start.
 func (h *server) addNaming(c *membership.Config) {
-	if h.knows >= api.NamesSince {
-		c.Hello.Name = h.naming.name
-	}
+	c.Hello.Name = h.naming.name
 	if h.naming.waits {
 		c.Join = nil
 		c.Hello.Features |= wire.FeatureWaiting
@@ -194,12 +191,8 @@ func ownersOf(f *configuration) (owners map[string]members.Entry, duplicate stri
 // checkNames checks the names and the admissions in a configuration that a leader appends.
 func (c *checker) checkNames(leader *server, f *configuration) {
 	w, before := c.world, c.inForce(&leader.record.handed)
-	owners, duplicate := ownersOf(f)
-	if duplicate != "" {
+	if _, duplicate := ownersOf(f); duplicate != "" {
 		leader.fail(uniqueNames, "gives the name %s to two nodes", duplicate)
-	}
-	if len(owners) > 0 && w.truth.Version < api.NamesSince {
-		leader.fail(uniqueNames, "records a name at cluster version %d", w.truth.Version)
 	}
 	for _, id := range f.All() {
 		held, _ := f.Roster.Holder(uint64(id))
@@ -230,13 +223,9 @@ func (c *checker) checkAdmission(leader, h *server, before *configuration, e mem
 	}
 	owners, _ := ownersOf(before)
 	former, reserved := owners[n.name]
-	name := n.name
-	if vacant && w.truth.Version < api.NamesSince {
-		name = "" // before api.NamesSince, the node is admitted without its name
-	}
 	// A name that is reserved for a vacant ID must go with that ID. A member's name may move to
 	// another ID, because the same log entry may rename that member.
-	if e.Name != name || reserved && former.Incarnation == "" && former.Node != e.Node {
+	if e.Name != n.name || reserved && former.Incarnation == "" && former.Node != e.Node {
 		leader.fail(uniqueNames, "admits %s as n%d with the name %q; the name's owner was %+v", n.name,
 			e.Node, e.Name, former)
 	}
@@ -260,9 +249,6 @@ func (w *world) isExpected(h *server, f *configuration) bool {
 // member or to another owner. And each machine that can become a member by its name alone has done
 // so.
 func (w *world) namesSettled(f *configuration) bool {
-	if w.truth.Version < api.NamesSince {
-		return true
-	}
 	owners, _ := ownersOf(f)
 	all := w.machinesOf(f)
 	return every(w.hosts, func(h *server) bool {

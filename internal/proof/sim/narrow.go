@@ -75,7 +75,7 @@ func (w *world) narrowOver() bool {
 	t := &w.narrow
 	switch t.step {
 	case narrowOff:
-		if w.Options.Seed%4 >= 2 || w.truth.Version < api.EntryConnectionSince {
+		if w.Options.Seed%4 >= 2 {
 			return true
 		}
 		if !w.fitForNarrowTrial() {

@@ -12,8 +12,7 @@ import (
 )
 
 // nonVoters is the property that a member is a non-voter exactly if it joined as one, with this or
-// an earlier data directory, and no operator has promoted it. There are no non-voters before
-// cluster version 7.
+// an earlier data directory, and no operator has promoted it.
 const nonVoters = "Non-Voters"
 
 var (
@@ -106,20 +105,12 @@ func (w *world) challengeRole(id raft.NodeID) {
 	})
 }
 
-// checkNonVoterVersion checks a configuration that a leader appends. Its roster may have
-// non-voters, and may mark them as confirmed, only from the cluster versions that allow that. The
-// model's version is recent enough for this check, because a leader adds a non-voter only after it
-// has applied the entry that raised the version.
-func (c *checker) checkNonVoterVersion(h *server, f *configuration) {
+// checkConfirmations checks that a configuration that a leader appends marks a non-voter as
+// confirmed only after it has joined.
+func (c *checker) checkConfirmations(h *server, f *configuration) {
 	for _, e := range f.Roster {
-		if e.NonVoter && c.world.truth.Version < api.NonVotersSince {
-			h.fail(nonVoters, "admits the non-voter n%d at cluster version %d", e.Node,
-				c.world.truth.Version)
-		}
-		if e.Confirmed && (c.world.truth.Version < api.ConfirmationsSince ||
-			c.directories[e.Incarnation].cluster == "") {
-			h.fail(nonVoters, "confirms n%d before it has joined, or at cluster version %d", e.Node,
-				c.world.truth.Version)
+		if e.Confirmed && c.directories[e.Incarnation].cluster == "" {
+			h.fail(nonVoters, "confirms n%d before it has joined", e.Node)
 		}
 	}
 }
@@ -136,12 +127,11 @@ func blamedNonVoter(s *api.Status) string {
 }
 
 // hasItsRole reports whether a member has reached its final role. It must be a voter, or else a
-// non-voter that is confirmed (if the cluster version records that) and not under repair.
+// non-voter that is confirmed and not under repair.
 func (w *world) hasItsRole(f *configuration, h *server) bool {
 	if w.check.roles[h.id].nonVoter {
 		held, _ := f.Roster.Holder(uint64(h.id))
-		isConfirmed := held.Confirmed || w.truth.Version < api.ConfirmationsSince
-		return isConfirmed && (!h.record.repaired || h.record.repairEnded)
+		return held.Confirmed && (!h.record.repaired || h.record.repairEnded)
 	}
 	return f.IsVoter(h.id)
 }

@@ -271,7 +271,7 @@ func (c *checker) told(a *answered) {
 		return
 	}
 	if q.Op == api.AdminAdd && q.Node == 0 {
-		q.Node = r.Node // which is 0 before cluster version 7
+		q.Node = r.Node
 	}
 	f, at := c.configAt(raft.Index(r.Index)), r.Index > 0 && q.Node != 0
 	member := members.IsMember(f.Members, q.Node)

@@ -142,7 +142,7 @@ func (c *clients) checkAnswer(h *server, a *attempt, op *operation, result *api.
 	f, _ := api.DecodeFate(result.Reply)
 	c.learns(*op.about, f.State)
 	if op.kind == api.FenceRequest {
-		c.fencedByID(*op.about, f.State, result.Index)
+		c.fencedByID(*op.about, f.State)
 	}
 	if key := op.about.Key; key != "" && op.kind == api.FreeRequest && !op.freed {
 		op.freed = true // once for each

@@ -13,7 +13,7 @@ import (
 // mayRetryByID reports whether the operation could be retried under the ID of its attempt.
 func (c *clients) mayRetryByID(op *operation) bool {
 	return !op.identified() && op.kind.IsForMachine() && op.session == nil && !op.freed &&
-		!c.all[op.client].scripted && c.world.truth.Version >= api.RetryByIDSince &&
+		!c.all[op.client].scripted &&
 		c.world.retentionMs() >= retentionMin // a pause may delay a retry for seconds
 }
 
@@ -55,14 +55,13 @@ func (c *clients) mayFreeOriginal(a *attempt, id api.RequestID) bool {
 	return true
 }
 
-// fencedByID is called when a fence of id was applied at index, with the result s. If the fence has
-// stopped a request with a node-assigned ID, fencedByID records that no retry with that ID as its
-// idempotency key may be applied either.
-func (c *clients) fencedByID(id api.RequestID, s api.FateState, index uint64) {
+// fencedByID is called when a fence of id was applied with the result s. If the fence has stopped a
+// request with a node-assigned ID, fencedByID records that no retry with that ID as its idempotency
+// key may be applied either.
+func (c *clients) fencedByID(id api.RequestID, s api.FateState) {
 	ticket := c.tickets[withoutOwner(id)]
 	if id.Node > 0 && ticket > 0 && c.attempts[ticket-1].identity.Scope == id.Scope &&
-		(s == api.FateFenced || s == api.FateRefused) &&
-		c.world.truth.ContextAt(index-1).Version >= api.RetryByIDSince {
+		(s == api.FateFenced || s == api.FateRefused) {
 		c.never(id.Alias())
 	}
 }

@@ -85,8 +85,7 @@ func (c *clients) ask(op *operation, x *client) bool {
 // come, or of a boot that is. What its node did not take may have none.
 func (c *clients) nameOf(a *attempt) api.RequestID {
 	r, id := &c.random, a.named
-	hasOwners := c.world.truth.Version >= api.OwnersSince
-	if id.Node > 0 && hasOwners {
+	if id.Node > 0 {
 		id.Scope = a.identity.Scope
 	}
 	if a.identity.RequestID() != (api.RequestID{}) && r.below(2) == 0 {
@@ -97,7 +96,7 @@ func (c *clients) nameOf(a *attempt) api.RequestID {
 	case id == (api.RequestID{}) || n > 2:
 	case id.Node > 0 && n == 0:
 		id.Boot, id.Serial = id.Boot+1, next
-	case id.Node > 0 && n == 1 && next%2 == 0 && hasOwners:
+	case id.Node > 0 && n == 1 && next%2 == 0:
 		id.Scope += "?"
 	case id.Node > 0:
 		id.Serial += next

@@ -237,10 +237,7 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 	if h.record.rolledBack {
 		return false, true
 	}
-	told, alias := h.seen.reported, id
-	if c.world.truth.ContextAt(told).Version >= api.RetryByIDSince {
-		alias = id.Alias()
-	}
+	told, alias := h.seen.reported, id.Alias()
 	for i := len(c.attempts) - 1; i >= 0 && c.attempts[i].began >= h.started; i-- {
 		a := &c.attempts[i]
 		names := func(id api.RequestID) bool {

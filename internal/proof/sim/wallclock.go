@@ -61,14 +61,10 @@ func (w *world) wallSlack() int64 {
 	return wallSlackMs + (int64(w.reached[markClockJump])*jumpMax+w.now)/ms
 }
 
-// excuseWallClocks records the clock errors that a leader may write into the log. Before cluster
-// version api.MajorityClockSince, these are the errors of its own clock. From that version on, they
-// are the errors that the clocks of a majority have had.
-func (w *world) excuseWallClocks(leader *server, version uint64, m raft.Members) {
+// excuseWallClocks records the clock errors that a leader may write into the log. These are the
+// errors that the clocks of a majority have had.
+func (w *world) excuseWallClocks(m raft.Members) {
 	quorum := func(holds func(errorRange) bool) bool {
-		if version < api.MajorityClockSince {
-			return holds(leader.wall.worst)
-		}
 		return m.Quorum(func(id raft.NodeID) bool {
 			var worst errorRange // the worst errors of all machines that have had this ID
 			for _, h := range w.hosts {
@@ -97,7 +93,7 @@ func (w *world) checkCorrection(h *server, data []byte, m raft.Members) {
 		return
 	}
 	at := h.state.Point()
-	w.excuseWallClocks(h, max(at.Version, entry.Raise), m)
+	w.excuseWallClocks(m)
 	behind := w.trueMs() - int64(entry.Calendar+entry.Stamp)
 	if entry.Calendar < at.Calendar && behind > w.walls.excused.behind+w.wallSlack() {
 		h.fail(trueTime, "sets the log's wall clock back to %d ms before the true time", behind)

@@ -111,14 +111,13 @@ const (
 	ScriptUndone Mark = "script undone"  // a script hit a limit, and was rolled back
 	LongScript   Mark = "long script"    // a first attempt with low limits was refused
 
-	GivenUp       Mark = "job given up"      // a nack declared a job dead
-	JobRequeued   Mark = "job requeued"      // a requeue named one job by its ID
-	JobCancelled  Mark = "job cancelled"     // a cancel named one job by its ID
-	JobKept       Mark = "job ID kept"       // a job kept its ID in a later lease
-	PausedReserve Mark = "reserve paused"    // a reserve on a paused stack got no item
-	DeadListed    Mark = "dead job listed"   // the listing had the job's error
-	AgeListed     Mark = "queue age listed"  // the listed age was over a second
-	AgesBegun     Mark = "ages from upgrade" // a stack had items at the upgrade from version 5
+	GivenUp       Mark = "job given up"     // a nack declared a job dead
+	JobRequeued   Mark = "job requeued"     // a requeue named one job by its ID
+	JobCancelled  Mark = "job cancelled"    // a cancel named one job by its ID
+	JobKept       Mark = "job ID kept"      // a job kept its ID in a later lease
+	PausedReserve Mark = "reserve paused"   // a reserve on a paused stack got no item
+	DeadListed    Mark = "dead job listed"  // the listing had the job's error
+	AgeListed     Mark = "queue age listed" // the listed age was over a second
 
 	Duplicate       Mark = "duplicate push"
 	DuplicateOfDone Mark = "duplicate of done" // a push matched a done job's kept name
@@ -137,22 +136,15 @@ const (
 	FoundNone     Mark = "found no job"
 	WorkerListed  Mark = "worker listed"
 	CountsListed  Mark = "job counts listed" // a queue listed done and failed jobs
-	// CountsBegun is reached if jobs are reserved or delayed at the upgrade from version 9.
-	CountsBegun Mark = "job counts begun"
 
-	NameFreed    Mark = "kept name freed" // a cancel freed a name, and found no delayed job
-	KeptListed   Mark = "kept names listed"
-	KeptUpgraded Mark = "kept names upgraded" // names were kept at the upgrade from version 10
+	NameFreed  Mark = "kept name freed" // a cancel freed a name, and found no delayed job
+	KeptListed Mark = "kept names listed"
 
 	UniquesMixed    Mark = "uniques mixed"    // a push added some of its values, and left others out
 	UniquesRepeated Mark = "uniques repeated" // one push had a unique name twice
 	UniquesDelayed  Mark = "uniques delayed"
-	// UniquesUpgraded is reached by a push with several unique names, in a cluster that was upgraded
-	// from version 12.
-	UniquesUpgraded Mark = "uniques upgraded"
 
 	LimitSet         Mark = "limit set"
-	LimitUpgraded    Mark = "limit upgraded" // a rate was changed after an upgrade from version 12
 	LimitRemoved     Mark = "limit removed"
 	LimitInTxn       Mark = "limit in txn"
 	LimitRenamed     Mark = "limit renamed"
@@ -205,12 +197,12 @@ const (
 var Marks = []Mark{
 	LeaseLost, Returned, Delayed, BackedOff, Cancelled, ReservedMany,
 	NoScript, ScriptFailed, ScriptUndone, LongScript,
-	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed, AgesBegun,
+	GivenUp, JobRequeued, JobCancelled, JobKept, PausedReserve, DeadListed, AgeListed,
 	Duplicate, DuplicateOfDone, PushedDuringRun, NameKept, NameExpired, NameCancelled, RetryCancelled,
 	FoundReserved, FoundWaiting, FoundDelayed, FoundDone, FoundDead, FoundRemoved, FoundNone,
-	WorkerListed, CountsListed, CountsBegun, NameFreed, KeptListed, KeptUpgraded,
-	UniquesMixed, UniquesRepeated, UniquesDelayed, UniquesUpgraded,
-	LimitSet, LimitUpgraded, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
+	WorkerListed, CountsListed, NameFreed, KeptListed,
+	UniquesMixed, UniquesRepeated, UniquesDelayed,
+	LimitSet, LimitRemoved, LimitInTxn, LimitRenamed, LimitPaused, LimitBelowLeases,
 	RateChanged, RateInherited, RateKept, RateExhausted, HeldByLeases, HeldByRate,
 	PushedInGroup, UniqueInGroup, DelayedInGroup, JobGroupsUpgraded,
 	StartedUnbounded, StartedInOrder, StartedBounded, StartedBesideRetry, RetriedFirst,

@@ -77,23 +77,3 @@ func (s *Store) markRows(reply []byte) {
 		s.reachIf(row.Size > 0 && row.Since > 0 && row.AgeMs(r.Page.LogTime) > 1000, workload.AgeListed)
 	}
 }
-
-func (s *Store) markUpgrade() {
-	s.reachIf(s.version == api.QueuesSince-1 && s.log.Version > s.version &&
-		s.Model.Stack(s.log.Index-1, s.Names[0]).Size() > 0, workload.AgesBegun)
-	if s.version == api.JobCountsSince-1 && s.log.Version > s.version {
-		for _, name := range s.Names {
-			k := s.Model.Stack(s.index, name)
-			s.reachIf(k != nil && len(k.Leases)+len(k.Delayed) > 0, workload.CountsBegun)
-		}
-	}
-	if s.version == api.KeptCountSince-1 && s.log.Version > s.version {
-		for _, name := range s.Names {
-			k := s.Model.Stack(s.index, name)
-			s.reachIf(k != nil && len(k.Kept) > 0, workload.KeptUpgraded)
-		}
-	}
-	s.hadVersion12 = s.hadVersion12 || s.log.Version == api.InheritTokensSince-1
-	s.hadPreviousVersion = s.hadPreviousVersion || s.log.Version == api.PreviousVersion
-	s.version = s.log.Version
-}

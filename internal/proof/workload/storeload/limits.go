@@ -165,7 +165,6 @@ func (s *Store) markSetLimit(c native.SetLimit) {
 	s.reachIf(now.IsSet(), workload.LimitSet)
 	s.reachIf(was.IsSet() && !now.IsSet(), workload.LimitRemoved)
 	s.reachIf(isRateChanged, workload.RateChanged)
-	s.reachIf(inherits && s.hadVersion12, workload.LimitUpgraded)
 	s.reachIf(inherits && k.ThrottledUntil(s.log.LogTime) > 0, workload.RateInherited)
 	s.reachIf(isSameRate && k.ThrottledUntil(s.log.LogTime) > 0, workload.RateKept)
 	s.reachIf(now.Concurrency > 0 && k != nil && uint64(len(k.Leases)) > now.Concurrency,

@@ -28,11 +28,9 @@ type Store struct {
 
 	operations []*execution.Operation // see operationsOf
 
-	version uint64 // the cluster version at the last call of Observe
-	index   uint64 // the log index at that call
+	index uint64 // the log index at the last call of Observe
 
-	hadVersion12       bool // a command was applied under cluster version 12
-	hadPreviousVersion bool // a command was applied under api.PreviousVersion
+	hadPreviousVersion bool // a command was applied under api.MinClusterVersion
 
 	hasDrawnBacklog bool // see drawBacklog
 }
@@ -164,7 +162,7 @@ func (s *Store) Observe(command []byte, result *api.Result) {
 	s.markConsumerGroup(command, result.Reply)
 	s.markLimits(command, result)
 	s.markJobGroups(command, result)
-	s.markUpgrade()
+	s.hadPreviousVersion = s.hadPreviousVersion || s.log.Version == api.MinClusterVersion
 	s.markExpiredNames()
 	if isLuaScript(command) {
 		s.markLuaScript(command, result)

@@ -101,7 +101,6 @@ func (s *Store) markPush(c *native.Push, r execution.Reply) {
 		s.reachIf(r.Job > 0 && len(r.Rows()) > 0, workload.UniquesMixed)
 		s.reachIf(r.Job > 0 && isRepeated, workload.UniquesRepeated)
 		s.reachIf(r.Delayed > 1, workload.UniquesDelayed)
-		s.reachIf(s.hadVersion12, workload.UniquesUpgraded)
 	}
 	k := s.Model.Stack(s.log.Index, c.Stack)
 	if c.Unique == "" || k == nil {
