@@ -94,7 +94,8 @@
 //     or admitted in the end.
 //   - Added First: a waiting node is admitted only at an operator's request, or under a vacant ID.
 //   - Told Of Membership: the response to a membership request is correct.
-//   - Cluster Version: the cluster version rises only when every member supports the new one.
+//   - Cluster Version: the cluster version rises only when every member supports the new one,
+//     and no new request is applied below the floor.
 //
 // # Properties of requests
 //

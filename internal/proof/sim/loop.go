@@ -143,6 +143,9 @@ func (e watched) Propose(entry []byte) error {
 	err := e.Engine.Propose(entry)
 	if h := e.node; err == nil {
 		h.world.checkCorrection(h, entry, s.Members)
+		if stop := &h.world.fullStop; h.isBelowFloor() {
+			stop.lastTerm = max(stop.lastTerm, s.Hard.CurrentTerm)
+		}
 		inFlight := h.proposed.Term == s.Hard.CurrentTerm && h.proposed.Index > s.Commit
 		h.world.reachIf(inFlight, markPipelined)
 		h.proposed = raft.Position{Index: s.LastIndex + 1, Term: s.Hard.CurrentTerm}

@@ -125,8 +125,8 @@ func newStoryWorld(o Options, text *scenario.Scenario) *world {
 	}
 	s.world = newPlannedWorld(o, s.plan, random{o.Seed})
 	s.world.story = s
-	if s.isUpgraded {
-		for _, h := range s.world.hosts {
+	for _, h := range s.world.hosts {
+		if s.isUpgraded || h.isBelowFloor() { // a scenario has no full stop
 			h.knows = api.ClusterVersion
 		}
 	}

@@ -73,6 +73,9 @@ func (t *truth) apply(e *raft.Entry) {
 	t.Calendar = cmp.Or(entry.Calendar, t.Calendar)
 	t.ClockMayLag = entry.ClockMayLag
 	done := t.Apply(entry.Stamp, entry.Raise, batches)
+	if len(batches) > 0 {
+		t.checkFloor(e)
+	}
 	t.checkWallClock()
 	t.checkLimits()
 	t.checkJobGroups()

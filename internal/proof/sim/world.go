@@ -24,6 +24,7 @@ type world struct {
 	moving     moving
 	founding   founding
 	careless   careless
+	fullStop   fullStop
 	net        network
 	clients    clients
 	truth      truth
@@ -121,6 +122,7 @@ func (w *world) run() {
 	w.operators.start()
 	w.planAllMove()
 	w.planRollingUpgrade()
+	w.planFullStop()
 	if w.story != nil {
 		w.story.begin()
 	} else {
