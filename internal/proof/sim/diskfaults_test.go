@@ -21,16 +21,21 @@ func TestDiskFaults(t *testing.T) {
 		"full":  {func(h *server) { h.fill() }, markFull},
 	} {
 		var reached atomic.Uint64
-		inParallel(40, func(i int) {
-			w := scripted(uint64(i), 3)
-			w.always(int64(i)*25*ms, func() {
-				if h := w.hosts[0]; h.up {
-					c.strike(h)
-				}
+		// About one run in a hundred needs a new log segment just while its disk is full. So the test
+		// repeats the moments with further seeds, until a run has reached the mark.
+		const moments = 40
+		for first := 0; first < 15*moments && reached.Load() == 0; first += moments {
+			inParallel(moments, func(i int) {
+				w := scripted(uint64(first+i), 3)
+				w.always(int64(i)*25*ms, func() {
+					if h := w.hosts[0]; h.up {
+						c.strike(h)
+					}
+				})
+				mustHold(t, w, fmt.Sprintf("%s, run %d", name, first+i))
+				reached.Add(w.reached[c.then])
 			})
-			mustHold(t, w, fmt.Sprintf("%s, run %d", name, i))
-			reached.Add(w.reached[c.then])
-		})
+		}
 		if reached.Load() == 0 {
 			t.Errorf("%s: no run reached %q", name, markNames[c.then])
 		}
