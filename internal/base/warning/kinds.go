@@ -78,7 +78,7 @@ var (
 		"The node was asked to stop, and [waits](cluster.md#restarting-nodes) until a majority is "+
 			"available without it")
 	NameNotRegistered = declare("name_not_registered", advisory,
-		"Another member has the node's [name](lost-nodes.md#names), or the cluster version is below 7")
+		"Another member has the node's [name](lost-nodes.md#names)")
 )
 
 // Warnings about clocks.
