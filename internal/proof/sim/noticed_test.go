@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -48,7 +50,8 @@ func TestAlsoNotices(t *testing.T) {
 			w.draws.check()
 		}},
 		"one draw for two requests": {equalDraws, func(w *world, l, f *server) {
-			w.draws.drew(1<<40, w.draws.of[acknowledgedWrite(t, w).done.Op])
+			firstOp := slices.Min(slices.Collect(maps.Keys(w.draws.of)))
+			w.draws.drew(1<<40, w.draws.of[firstOp])
 			w.draws.check()
 		}},
 		"one that is no voter stands": {votersOnly, func(w *world, l, f *server) {
