@@ -51,7 +51,7 @@ func explainRefusal(code api.Code, s api.Status) string {
 }
 
 // describeLeadership names the leader and counts the reachable voters. It also reports a full or
-// stalled disk, which stops progress even when all voters are reachable.
+// stalled disk, or peers of too old a release, which stop progress even when all voters are up.
 func describeLeadership(s api.Status) string {
 	var text string
 	switch s.LeaderID {
@@ -64,7 +64,8 @@ func describeLeadership(s api.Status) string {
 			s.Term)
 	}
 	text += "; " + describeQuorum(s)
-	if s.Health == api.HealthDiskFull || s.Health == api.HealthDiskStalled {
+	if s.Health == api.HealthDiskFull || s.Health == api.HealthDiskStalled ||
+		s.Health == api.HealthNeedsUpgrade {
 		text += fmt.Sprintf(" On node %d, %s", s.NodeID, words.WithPeriod(s.Reason))
 	}
 	return text

@@ -160,6 +160,9 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 	case !g.hasReplayedLog(ctx):
 		return Errorf(CodeBehind, "Node %d is replaying its log: it has applied up to index %d of %d.",
 			s.NodeID, s.Applied, committed)
+	case s.IsBelowFloor:
+		return Errorf(CodeBehind, "Node %d is waiting for cluster version %d, and has version %d. The "+
+			"leader is node %d.", s.NodeID, api.MinClusterVersion, s.ClusterVersion, s.LeaderID)
 	}
 	if status := g.Application().Status; status != nil && status().RefusesClients {
 		return Errorf(api.CodeQuarantined, "The replay of node %d's log has given a wrong state.",

@@ -235,3 +235,11 @@ func (c *Config) raftConfig(id storage.Identity) raft.Config {
 // lives: a copied data directory repeats a boot number. Each process adds a random number below
 // lives to it, so that neither takes the answers to the other's requests.
 const lives = 10_000
+
+// minClusterVersion returns the lowest cluster version at which the node serves.
+func (c *Config) minClusterVersion() uint64 {
+	if c.MaxClusterVersion != 0 {
+		return min(c.MaxClusterVersion, api.MinClusterVersion)
+	}
+	return api.MinClusterVersion
+}

@@ -85,6 +85,7 @@ func (n *Node) hostStatus() api.Status {
 	v.NonVoters = seen.nonVoters
 	v.Voters = seen.voters
 	v.Outrun = seen.outrun
+	v.Floor = seen.floor
 	v.FullLearners = seen.fullLearners
 	v.Restoring = c.applier.restoring.Load()
 	v.StopWait = seen.stopWait

@@ -92,6 +92,8 @@ type Status struct {
 	LeaderServes bool `json:"-"`
 	// LagMs is how far this node lags in applying the log, if that makes it unhealthy, or else 0.
 	LagMs uint64 `json:"-"`
+	// IsBelowFloor is true until this node has applied MinClusterVersion, and so serves no write.
+	IsBelowFloor bool `json:"-"`
 	// HeldBy lists the members that ran with --hold-upgrades when this node last met them.
 	HeldBy []uint64 `json:"-"`
 	// RaisesVersion is true if this release knows a later cluster version, and no member is known to

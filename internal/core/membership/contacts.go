@@ -25,6 +25,8 @@ type contact struct {
 	refusal string         // why the peer refuses this node or conflicts with it; "": no known cause
 	code    wire.HelloCode // the code of the last refusal
 
+	outdated string // why this node refuses the peer, if the peer does not support the floor
+
 	successor successor // zero unless such a cluster answers in the peer's place
 }
 

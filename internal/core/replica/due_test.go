@@ -51,9 +51,6 @@ func timedWorld(t *testing.T, seed uint64) (w *world, l *node) {
 	o := defaults(3, seed)
 	o.dueMs = 300
 	w = newWorld(t, o)
-	for _, n := range w.nodes {
-		n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
-	}
 	l = w.elect()
 	w.until(1000, "the settings are applied", func() bool { return l.state.Point().Op > 0 })
 	for range 3 {
@@ -122,9 +119,7 @@ func TestFullDisksKeepTheirRoom(t *testing.T) {
 // as it is.
 func TestTheCalendarIsCorrected(t *testing.T) {
 	const year2027 = 1_800_000_000_000
-	w := newWorld(t, defaults(3, 4))
-	l := w.elect()
-	w.until(1000, "the settings are applied", func() bool { return l.state.Point().Op > 0 })
+	w, l := quiet(t, defaults(1, 4)) // a single node's clock is the majority's
 	write := func(shows uint64) statemachine.Point {
 		t.Helper()
 		l.replica.SetCalendar(shows)
@@ -138,11 +133,7 @@ func TestTheCalendarIsCorrected(t *testing.T) {
 		}
 		return after
 	}
-	if at := write(year2027); at.Calendar != 0 {
-		t.Errorf("members that do not know calendars get one: %+v", at)
-	}
-	l.replica.Agree(l.replica.Status().Members, api.ExpirySince)
-	if at := write(0); at.Version != api.ExpirySince || at.Calendar != 0 {
+	if at := write(0); at.Calendar != 0 {
 		t.Errorf("a leader without a calendar: %+v", at)
 	}
 	first := write(year2027)
@@ -174,9 +165,6 @@ func TestRollingRestartKeepsLogTime(t *testing.T) {
 		o := defaults(3, seed)
 		o.dueMs = 3_600_000
 		w := newWorld(t, o)
-		for _, n := range w.nodes {
-			n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
-		}
 		l := w.elect()
 		w.push(l, 0)
 		w.run(60_000)
@@ -199,7 +187,6 @@ func TestFrequentRestartsKeepLogTime(t *testing.T) {
 	o.dueMs = 30_000
 	w := newWorld(t, o)
 	n := w.elect()
-	n.replica.Agree(n.replica.Status().Members, api.ExpirySince)
 	w.push(n, 0)
 	w.until(1000, "something will be due", func() bool { return n.state.Point().Due > 0 })
 	for range 13 {

@@ -153,13 +153,10 @@ func TestDelaysAddUp(t *testing.T) {
 	w, l := quiet(t, defaults(3, 81))
 	s := &slowLine{w: w, from: w.follower(), to: l, perForward: w.o.config.RetryMs * 9 / 10}
 	w.keep = s.put
-	w.o.execMin, w.o.execMax = 600, 600
-	first := w.submit(s.from, 20_000)
-	for range 3 {
+	w.run(10) // the follower needs the leader's clock before it sends a batch
+	for range unpacedBatches - 1 {
 		w.submit(s.from, 20_000)
 	}
-	w.until(5000, "the first", first.done)
-	w.o.execMin, w.o.execMax = 0, 0
 	o := w.submit(s.from, 300)
 	w.run(301)
 	absent := uint64(0)
@@ -170,6 +167,9 @@ func TestDelaysAddUp(t *testing.T) {
 	}
 	if f := w.fate(l, s.from, o); f != api.FateRefused {
 		t.Errorf("it has 300 ms, was absent after %d, and then it is %v", absent, f)
+	}
+	if s.forwards != unpacedBatches {
+		t.Errorf("the line has carried %d batches, want one for each request", s.forwards)
 	}
 }
 

@@ -196,7 +196,7 @@ func TestNoQuorum(t *testing.T) {
 // TestReadsFollowTheLeader: a question that an old leader did not answer is put to the next one
 // at once; a leader that gives up answers no.
 func TestReadsFollowTheLeader(t *testing.T) {
-	o := defaults(3, 38)
+	o := defaults(5, 38) // of three nodes, the leader and the asker would be a majority
 	o.config.RetryMs = 1 << 40
 	w, l := quiet(t, o)
 	n, refusals := w.follower(), 0

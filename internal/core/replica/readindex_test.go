@@ -10,15 +10,10 @@ import (
 
 func TestReadIndexRoundTripsAtAFollower(t *testing.T) {
 	for _, c := range []struct {
-		nodes               int
-		version, roundTrips uint64
-	}{
-		{3, api.AskTermsSince, 1},
-		{3, api.AskTermsSince - 1, 2},
-		{4, api.AskTermsSince, 2},
-		{5, api.AskTermsSince, 2},
-	} {
-		w, _ := clockWorld(t, c.nodes, c.version)
+		nodes      int
+		roundTrips uint64
+	}{{3, 1}, {4, 2}, {5, 2}} {
+		w, _ := clockWorld(t, c.nodes)
 		w.run(1050)
 		follower := w.follower()
 		read := w.read(follower, api.ReadOptions{}, 1000)
@@ -41,7 +36,7 @@ func answersAtOnce(l *node, from raft.NodeID, term raft.Term) bool {
 }
 
 func TestReadIndexNeedsTheTermAndTheClocks(t *testing.T) {
-	w, _ := clockWorld(t, 3, api.AskTermsSince)
+	w, _ := clockWorld(t, 3)
 	w.run(1000)
 	l, asker := w.leader(), w.follower().id
 	term := l.replica.lead.term
@@ -58,7 +53,7 @@ func TestReadIndexNeedsTheTermAndTheClocks(t *testing.T) {
 
 // TestReadIndexConfirmsOnlyTheAsker: a question may be older than the leader's own reads.
 func TestReadIndexConfirmsOnlyTheAsker(t *testing.T) {
-	w, _ := clockWorld(t, 3, api.AskTermsSince)
+	w, _ := clockWorld(t, 3)
 	w.run(1000)
 	l, asker := w.leader(), w.follower().id
 	w.isolate(l.id, true)
@@ -76,7 +71,7 @@ func TestReadIndexConfirmsOnlyTheAsker(t *testing.T) {
 // TestReadIndexFarAway: the round trip grows to several times RetryMs, between all nodes.
 func TestReadIndexFarAway(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
-		w, _ := clockWorld(t, nodes, api.AskTermsSince)
+		w, _ := clockWorld(t, nodes)
 		w.run(1000)
 		for w.o.netMax < 2*w.o.config.RetryMs {
 			w.o.netMin += 10
@@ -124,7 +119,7 @@ func TestReadIndexLateAnswerServesOnlyEarlierReads(t *testing.T) {
 
 // TestReadIndexWithoutARoundHasTheEntryInFlight: a query about a request must wait for that entry.
 func TestReadIndexWithoutARoundHasTheEntryInFlight(t *testing.T) {
-	w, _ := clockWorld(t, 3, api.AskTermsSince)
+	w, _ := clockWorld(t, 3)
 	w.run(1000)
 	l, asker := w.leader(), w.follower().id
 	w.isolate(l.id, true)

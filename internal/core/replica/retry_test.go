@@ -8,7 +8,7 @@ import (
 )
 
 func TestRetryIgnoresAnAnswerAboutAnEarlierCopy(t *testing.T) {
-	w, _ := clockWorld(t, 3, api.BatchAsksSince)
+	w, _ := clockWorld(t, 3)
 	w.run(1000)
 	l, n := w.leader(), w.follower()
 	var asks []uint64

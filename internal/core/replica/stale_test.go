@@ -153,7 +153,7 @@ func TestTheAgeOfALateNode(t *testing.T) {
 	w.expect(bounded, api.NotApplied, api.CodeNoLeader)
 	w.keep = nil
 	w.until(2000, "the entry", func() bool { return n.state.Point().Index == uint64(s.Commit) })
-	w.run(200)
+	w.until(w.o.config.RetryMs, "the next round", func() bool { return n.replica.StaleMs() <= 100 })
 	if o := stale(100); o.outcome != api.Applied || o.staleMs > 100 || o.size != write.size {
 		t.Errorf("caught up, it says %d ms", o.staleMs)
 	}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -16,7 +17,14 @@ func TestVersionRises(t *testing.T) {
 		}
 		return all
 	}
-	raised := func(w *world) bool { return min(versions(w)[0], versions(w)[1], versions(w)[2]) == 2 }
+	const floor, next = api.ClusterVersion - 1, api.ClusterVersion
+	raised := func(w *world) bool { return slices.Min(versions(w)) == next }
+	atFloor := func(seed uint64) *world {
+		o := defaults(3, seed)
+		o.config.MinVersion = floor
+		o.version = 0
+		return newWorld(t, o)
+	}
 	agree := func(w *world, m raft.Members, version uint64) {
 		for _, n := range w.nodes {
 			n.replica.Agree(m, version)
@@ -24,29 +32,29 @@ func TestVersionRises(t *testing.T) {
 		}
 	}
 
-	w := newWorld(t, defaults(3, 5))
+	w := atFloor(5)
 	m := w.nodes[0].replica.Status().Members
-	agree(w, m, 2)
+	agree(w, m, next)
 	l := w.elect()
 	w.until(1000, "the version rises", func() bool { return raised(w) })
 	if at := l.state.Point(); at.Op != 1 || at.Index != 2 {
 		t.Errorf("with the settings, at %+v", at)
 	}
 
-	w = newWorld(t, defaults(3, 6))
+	w = atFloor(6)
 	l = w.elect()
-	agree(w, m, 1)
+	agree(w, m, floor)
 	others := m
 	others.Learners = []raft.NodeID{4}
-	agree(w, others, 2)
+	agree(w, others, next)
 	w.run(1000)
-	if raised(w) || l.replica.ClusterVersion() != 0 {
+	if raised(w) || l.replica.ClusterVersion() != floor {
 		t.Fatalf("raised to %v while nobody knows of all members that they know it", versions(w))
 	}
 	w.isolate(l.id, true) // what it proposes now is lost
-	l.replica.Agree(m, 2)
+	l.replica.Agree(m, next)
 	l.pump()
-	if got := l.replica.ClusterVersion(); got != 2 {
+	if got := l.replica.ClusterVersion(); got != next {
 		t.Errorf("a joiner needs to know version %d of a leader that raises it", got)
 	}
 	w.run(3000)
@@ -55,7 +63,7 @@ func TestVersionRises(t *testing.T) {
 	if raised(w) {
 		t.Fatalf("raised to %v by an entry that is lost", versions(w))
 	}
-	agree(w, m, 2)
+	agree(w, m, next)
 	w.until(1000, "the version rises", func() bool { return raised(w) })
 	log := w.leader().state.Point().Index
 	w.run(1000)

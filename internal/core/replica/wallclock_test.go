@@ -12,11 +12,14 @@ const testEpochMs, dayMs = 1_800_000_000_000, 86_400_000
 func (n *node) setClockError(ms int64) { n.replica.SetCalendar(uint64(testEpochMs+ms) + n.w.now) }
 
 // clockWorld returns a cluster with right clocks, and its nodes, the leader first.
-func clockWorld(t *testing.T, size int, version uint64) (*world, []*node) {
-	w := newWorld(t, defaults(size, 1))
+func clockWorld(t *testing.T, size int) (*world, []*node) {
+	return clockWorldWith(t, defaults(size, 1))
+}
+
+func clockWorldWith(t *testing.T, o options) (*world, []*node) {
+	w := newWorld(t, o)
 	for _, n := range w.nodes {
 		n.setClockError(0)
-		n.replica.Agree(n.replica.Status().Members, version)
 	}
 	at := w.elect().id - 1
 	w.wantClockError(0)
@@ -57,7 +60,7 @@ func TestWallClockFollowsAMajority(t *testing.T) {
 		"two of five ahead":       {[]int64{1, 1, 0, 0, 0}, 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, nodes := clockWorld(t, len(c.days), api.MajorityClockSince)
+			w, nodes := clockWorld(t, len(c.days))
 			for i, n := range nodes {
 				if n.setClockError(c.days[i] * dayMs); c.days[i] == down {
 					n.crash()
@@ -85,7 +88,7 @@ func TestWallClockFollowsAMajority(t *testing.T) {
 // The first write after a day's outage has the new date, whichever node has lost its clock.
 func TestWallClockAfterAnOutage(t *testing.T) {
 	for i := range 6 {
-		w, nodes := clockWorld(t, 3, api.MajorityClockSince)
+		w, nodes := clockWorld(t, 3)
 		for _, n := range nodes {
 			n.crash()
 			n.start()
@@ -98,7 +101,7 @@ func TestWallClockAfterAnOutage(t *testing.T) {
 
 // Each step forward brings the end of a TTL closer, so even a small error must not enter the log.
 func TestWallClockIgnoresASlightlyFastLeader(t *testing.T) {
-	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
+	w, nodes := clockWorld(t, 3)
 	nodes[0].setClockError(ownClockMs - 20)
 	w.wantClockError(0)
 	nodes[2].crash()
@@ -111,7 +114,9 @@ func TestWallClockMayLag(t *testing.T) {
 	for version, wantMark := range map[uint64]bool{
 		api.WallClockTTLsSince - 1: false, api.WallClockTTLsSince: true,
 	} {
-		w, nodes := clockWorld(t, 3, version)
+		o := defaults(3, 1)
+		o.version = version
+		w, nodes := clockWorldWith(t, o)
 		w.wantLagMark(false)
 		nodes[0].setClockError(dayMs) // one wrong clock beside two right ones
 		w.run(2 * clockSampleMs)
@@ -133,7 +138,7 @@ func TestWallClockMayLag(t *testing.T) {
 }
 
 func TestWallClockOfFarNodesDoesNotLag(t *testing.T) {
-	w, nodes := clockWorld(t, 3, api.WallClockTTLsSince)
+	w, nodes := clockWorld(t, 3)
 	w.o.netMin, w.o.netMax = 150, 150
 	w.run(2 * clockSampleMs)
 	for _, n := range nodes {
@@ -163,7 +168,6 @@ func TestWallClockIsCorrectedBeforeARead(t *testing.T) {
 		w := newWorld(t, o)
 		for _, n := range w.nodes {
 			n.setClockError(0)
-			n.replica.Agree(n.replica.Status().Members, api.MajorityClockSince)
 		}
 		w.wantClockError(0)
 		w.o.diskMin, w.o.diskMax = 20, 20 // so that a read is faster than an entry
@@ -182,7 +186,7 @@ func TestWallClockIsCorrectedBeforeARead(t *testing.T) {
 }
 
 func TestWallClockOfAnIdleCluster(t *testing.T) {
-	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
+	w, nodes := clockWorld(t, 3)
 	for _, n := range nodes {
 		n.setClockError(dayMs)
 	}
@@ -198,25 +202,8 @@ func TestWallClockOfAnIdleCluster(t *testing.T) {
 	}
 }
 
-func TestWallClockAheadFromVersion5(t *testing.T) {
-	w, nodes := clockWorld(t, 3, api.MajorityClockSince-1)
-	w.keep = func(_, _ raft.NodeID, m any) bool {
-		if _, polls := m.(api.ClockAsk); polls {
-			t.Error("a poll before its cluster version")
-		}
-		return true
-	}
-	l := nodes[0]
-	l.setClockError(dayMs)
-	w.run(2 * clockPollMs)
-	w.wantClockError(dayMs)
-	w.keep = nil
-	l.replica.Agree(l.replica.Status().Members, api.MajorityClockSince)
-	w.wantClockError(0)
-}
-
 func TestWallClockIgnoresTheDelayOfAnswers(t *testing.T) {
-	w, nodes := clockWorld(t, 3, api.MajorityClockSince)
+	w, nodes := clockWorld(t, 3)
 	w.keep = func(from, _ raft.NodeID, m any) bool {
 		_, delayed := m.(api.ClockAnswer)
 		if delayed {

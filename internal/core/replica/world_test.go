@@ -42,15 +42,19 @@ type options struct {
 	lose, repeat     float64
 	snapshotEvery    uint64 // entries; 0: never
 	dueMs            uint64 // something is due so long after each write; 0: nothing is
+	version          uint64 // the cluster version that all members allow
 	config           Config // ID and Boot are filled in
 }
 
 func defaults(nodes int, seed uint64) options {
-	return options{nodes: nodes, seed: seed, netMin: 1, netMax: 1, config: Config{
+	o := options{nodes: nodes, seed: seed, netMin: 1, netMax: 1, version: api.ClusterVersion}
+	o.config = Config{
+		MinVersion:       api.MinClusterVersion,
 		MaxInflightBytes: 1 << 20, MaxEntryBytes: 1 << 16, RetryMs: 200, TickMs: 10,
 		Settings: api.Settings{MaxValueBytes: 4242, MaxRequestsBytes: 1 << 20,
-			RequestRetentionMs: 600_000},
-	}}
+			RequestRetentionMs: 600_000, MaxScriptSteps: api.NewClusterSteps},
+	}
+	return o
 }
 
 type event struct {
@@ -318,6 +322,7 @@ func (n *node) start() {
 	c := n.w.o.config
 	c.ID, c.Boot = n.id, n.boot
 	n.replica = New(c, n.core, n.state.Point(), n.w.now)
+	n.replica.Agree(n.replica.Status().Members, n.w.o.version)
 	n.later(n.w.between(1, 10), n.tick)
 }
 
