@@ -73,8 +73,14 @@ func Open(config Config) (*Node, error) {
 	if err := config.setDefaults(); err != nil {
 		return nil, err
 	}
-	if _, err := disk.OS(config.Dir); err != nil {
+	unlocked, err := disk.OS(config.Dir)
+	if err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", config.Dir, err)
+	}
+	if config.HoldUpgrades { // check before locking the directory, which writes a file
+		if err := checkHold(unlocked); err != nil {
+			return nil, err
+		}
 	}
 	dir, err := disk.Own(config.Dir)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/node"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -29,6 +30,7 @@ func startError(p *servePlan, err error) error {
 		unfinished *storage.UnfinishedError
 		restored   *storage.RestoredDataError
 		cert       *server.CertificateError
+		hold       *node.HoldError
 	)
 	if unsuitable := failure.UnsuitableDir(p.dir, err); unsuitable != nil {
 		return unsuitable
@@ -38,6 +40,8 @@ func startError(p *servePlan, err error) error {
 		return datadir.UnfinishedError(p.dir, unfinished)
 	case errors.As(err, &restored):
 		return restoredDataError(p, restored)
+	case errors.As(err, &hold):
+		return cli.Errorf("%s: %s", p.dir, hold.Cause()).WithNext("%s", hold.Advice())
 	case errors.As(err, &cert):
 		return p.tls.explain(cert)
 	case errors.As(err, &foreign) && foreign.Newer:
