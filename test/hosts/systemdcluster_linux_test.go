@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // fleet is the manual's cluster: nodes with TLS on a, b and c, and a worker on a. The operator's
@@ -27,8 +28,9 @@ for ((job = 1; ; job++)); do
 	sleep 0.02
 done`
 
-// newFleet installs a package on the nodes. The operator has the new one, as the manual advises.
-func newFleet(t *testing.T, deb string) *fleet {
+// installFleet installs a package on the nodes, and starts no load. The operator has the new
+// package, as the manual advises.
+func installFleet(t *testing.T, deb string) *fleet {
 	t.Helper()
 	a, b, c, operator := newHost(t, "a"), newHost(t, "b"), newHost(t, "c"), newHost(t, "operator")
 	f := &fleet{t: t, nodes: []*host{a, b, c}, operator: operator}
@@ -36,7 +38,7 @@ func newFleet(t *testing.T, deb string) *fleet {
 	f.writeHostsFile(operator)
 	operator.run("apt install " + operator.upload(newPackage(t)))
 	operator.run(manualBlock(t, "cluster.md", "drystone cert init"))
-	token := operator.run("drystone token add worker --role write --tokens certs/tokens")
+	operator.run("drystone token add worker --role write --tokens certs/tokens >worker.token")
 	exports, _, _ := strings.Cut(manualBlock(t, "cluster.md", "export DRYSTONE_ENDPOINTS"), "\n")
 	operator.write("/root/environment", exports)
 
@@ -47,13 +49,20 @@ func newFleet(t *testing.T, deb string) *fleet {
 		h.follow("apt install", manualBlock(t, "deploy.md", "cluster = "))
 	}
 	f.awaitHealthy()
+	return f
+}
 
+// newFleet is installFleet with a running worker and producer.
+func newFleet(t *testing.T, deb string) *fleet {
+	t.Helper()
+	f := installFleet(t, deb)
+	token := f.operator.run("cat worker.token")
 	environment := manualBlock(t, "deploy.md", "DRYSTONE_ENDPOINTS=")
-	a.startWorker(strings.Replace(environment, "=TOKEN", "="+token, 1), `
+	f.nodes[0].startWorker(strings.Replace(environment, "=TOKEN", "="+token, 1), `
 		[ ! -r /etc/drystone/certs/ca.key ] || echo "a job can read the key of the CA" >>runs
 		echo "$(cat)" >>runs`)
-	operator.write("/root/producer", producer)
-	operator.run("touch pushed; systemd-run --unit=producer --same-dir bash -e producer")
+	f.operator.write("/root/producer", producer)
+	f.operator.run("touch pushed; systemd-run --unit=producer --same-dir bash -e producer")
 	f.awaitProgress()
 	return f
 }
@@ -84,6 +93,14 @@ func (f *fleet) awaitProgress() {
 		_, err := f.nodes[0].try(fmt.Sprintf("grep -x %d /var/lib/drystone-worker/runs", pushed+20))
 		return err
 	})
+}
+
+// runOnAll runs a script on each node, without waiting for the cluster.
+func (f *fleet) runOnAll(script string) {
+	f.t.Helper()
+	for _, h := range f.nodes {
+		h.run(script)
+	}
 }
 
 // roll runs a script on one node at a time, and checks the cluster after each.
@@ -162,16 +179,49 @@ func TestSystemdUpgrade(t *testing.T) {
 	rollBack := variables + manualBlock(t, "deploy.md", "dpkg --install --force-confold $OLD")
 	finish := manualBlock(t, "deploy.md", "sed -i '/^hold-upgrades/d'")
 
-	f.expectRelease(older, 15)
+	f.expectRelease(older, api.MinClusterVersion)
 	f.operator.run(". ./environment; drystone backup before.backup")
 	f.roll(upgrade)
-	f.expectRelease(newer, 15)
+	f.expectRelease(newer, api.MinClusterVersion)
 	f.roll(rollBack)
-	f.expectRelease(older, 15)
+	f.expectRelease(older, api.MinClusterVersion)
 
 	f.roll(upgrade)
 	f.nodes[0].run("systemctl restart drystone-worker")
 	f.roll(finish)
 	f.expectRelease(newer, api.ClusterVersion)
 	f.checkJobs()
+}
+
+// TestSystemdUpgradeOlderCluster upgrades the data directories of 0.13 with all nodes stopped. The
+// nodes begin with the previous package, whose hold keeps the version of those directories.
+func TestSystemdUpgradeOlderCluster(t *testing.T) {
+	needs(t, "systemd-nspawn", "pgrep")
+	older, newer := oldPackage(t), newPackage(t)
+	f := installFleet(t, older)
+	recorded := t.TempDir()
+	proc.ReleasedData(t, proc.Release13, "native", recorded)
+	signal := manualBlock(t, "deploy.md", "systemctl stop --no-block")
+	f.runOnAll(signal)
+	f.runOnAll("systemctl stop drystone")
+	for i, h := range f.nodes {
+		h.upload(newer)
+		h.run("data=" + h.upload(filepath.Join(recorded, fmt.Sprint("node-", i+1))) + `
+			rm -r /var/lib/drystone
+			mv $data /var/lib/drystone
+			chown -R drystone: /var/lib/drystone
+			echo 'hold-upgrades = true' >>/etc/drystone/drystone.toml
+			systemctl start drystone`)
+	}
+	f.awaitHealthy()
+	f.expectRelease(older, 14)
+	const listJobs = ". ./environment; drystone stack items jobs"
+	jobs := f.operator.run(listJobs)
+
+	f.runOnAll(signal)
+	f.runOnAll("NEW=" + filepath.Base(newer) + "\n" +
+		manualBlock(t, "deploy.md", "systemctl stop drystone\ndpkg"))
+	f.awaitHealthy()
+	f.expectRelease(newer, api.ClusterVersion)
+	expect(t, "the jobs", f.operator.run(listJobs), jobs)
 }
