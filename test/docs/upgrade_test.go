@@ -25,7 +25,7 @@ func TestUpgradeOlderCluster(t *testing.T) {
 
 	home := t.TempDir()
 	proc.ReleasedData(t, proc.Release13, "native", home)
-	install(t, home, proc.ReleasedAt(t, proc.Release14).Binary)
+	install(t, home, proc.LastRelease(t).Binary)
 	operator, machines := openMachines(t, home)
 	for _, m := range machines {
 		m.follow(step{typed: "export DRYSTONE_HOLD_UPGRADES=true\n"})

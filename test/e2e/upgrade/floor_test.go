@@ -142,7 +142,7 @@ func TestFloorWithAMemberThatMissedTheRaise(t *testing.T) {
 // The last release holds a new cluster one version below the floor.
 func TestFloorUnderALeaderThatHoldsBelowIt(t *testing.T) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, proc.Release14).Binary
+	old := proc.LastRelease(t).Binary
 	c := proc.New(t, proc.Options{Binary: old})
 	for _, n := range c.Nodes {
 		n.Start(holdFlag)
@@ -189,7 +189,7 @@ func TestFloorUnderALeaderThatHoldsBelowIt(t *testing.T) {
 
 func TestFloorThroughARollbackUnderLoad(t *testing.T) {
 	t.Parallel()
-	old := proc.ReleasedAt(t, proc.Release14).Binary
+	old := proc.LastRelease(t).Binary
 	c := proc.Start(t, proc.Options{Binary: old})
 	awaitClusterVersion(c, api.MinClusterVersion)
 	client := e2e.NewClient(t, time.Minute, c.URLs()...)
@@ -215,7 +215,7 @@ func TestFloorWithAFounderOfTheLastRelease(t *testing.T) {
 	c := proc.New(t, proc.Options{
 		Flags: []string{"--max-data-bytes", "5MiB", "--max-script-steps", "300000000"},
 	})
-	c.Node(1).Upgrade(proc.ReleasedAt(t, proc.Release14).Binary)
+	c.Node(1).Upgrade(proc.LastRelease(t).Binary)
 	c.Node(1).Start()
 	c.Node(2).Start(holdFlag)
 	c.Node(3).Start(holdFlag)
