@@ -89,7 +89,8 @@ var clusterErrors = Table{{
 	Code: api.CodeQuarantined, Statuses: []int{503}, Outcomes: notApplied,
 	Title: "Node is quarantined",
 	Cause: "The node's log or state is damaged, or the node was removed from the cluster. It " +
-		"neither votes nor serves requests.",
+		"neither votes nor serves requests. A node also returns this error if its release cannot " +
+		"serve at the cluster's version.",
 	Effect: NoEffect,
 	Next:   "Retry on another node. `GET /v1/status` on this node gives the reason.",
 }, {

@@ -64,30 +64,22 @@ func testLeaderWaitsForHandover(t *testing.T, request func(leader uint64) api.Ad
 }
 
 // TestFollowersPrepareForHandover: before the leadership moves, by a request or because the leader
-// stops, the followers prepare their Redis clients too. Release 0.6 does not know that call.
+// stops, the followers prepare their Redis clients too.
 func TestFollowersPrepareForHandover(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		version         uint64
-		stops, prepares bool
-	}{
-		"transfer":    {version: api.HandoversSince, prepares: true},
-		"stop":        {version: api.HandoversSince, stops: true, prepares: true},
-		"old version": {version: api.HandoversSince - 1},
-	} {
+	for name, stops := range map[string]bool{"transfer": false, "stop": true} {
 		t.Run(name, func(t *testing.T) {
 			localcluster.InBubble(t, func(t *testing.T) {
 				cluster := newCluster(t, 3)
 				var calls [4]atomic.Int32 // by node ID
 				for id, config := range cluster.configs {
 					config.Election = 5 * time.Second // only the test changes the leader
-					config.MaxClusterVersion = c.version
 					config.AdvertiseRESP = "node.invalid:6379"
 					config.PrepareTransfer = func() bool { return calls[id].Add(1) > 1 }
 					cluster.configs[id] = config
 				}
 				cluster.Start(1, 2, 3)
-				cluster.AwaitVersion(c.version)
+				cluster.AwaitVersion(api.ClusterVersion)
 				leader, follower := cluster.Leader(), cluster.Follower()
 				do(t, cluster.Nodes[follower], "x")
 				cluster.Converge()
@@ -95,14 +87,14 @@ func TestFollowersPrepareForHandover(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				request := api.AdminRequest{Op: api.AdminTransfer}
-				if c.stops {
+				if stops {
 					if err := cluster.Nodes[leader].Close(ctx); err != nil {
 						t.Fatal(err)
 					}
 				} else if r := cluster.Nodes[leader].Administer(ctx, request); r.Code != "" {
 					t.Fatalf("the transfer ends with %+v", r)
 				}
-				if n := calls[follower].Load(); (n > 1) != c.prepares {
+				if n := calls[follower].Load(); n < 2 {
 					t.Errorf("the follower was asked %d times, and is ready at the second", n)
 				}
 			})

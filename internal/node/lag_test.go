@@ -31,7 +31,7 @@ func TestHungApplierGivesUpLeadership(t *testing.T) {
 		hung := c.Leader()
 		n, other := c.Nodes[hung], c.Nodes[hung%3+1]
 		poll.Eventually(t, "the version is raised", func() bool {
-			return n.status().ClusterVersion >= api.LagSince
+			return n.status().ClusterVersion >= api.MinClusterVersion
 		})
 		go n.Query(t.Context(), []byte("hold"), api.ReadOptions{Consistency: api.Stale})
 		<-asked
@@ -75,7 +75,7 @@ func TestSharedLagDelaysTheTransfer(t *testing.T) {
 		leader := c.Leader()
 		for _, n := range c.Nodes {
 			poll.Eventually(t, "the version is raised", func() bool {
-				return n.status().ClusterVersion >= api.LagSince
+				return n.status().ClusterVersion >= api.MinClusterVersion
 			})
 		}
 		began := time.Now()

@@ -39,7 +39,6 @@ const (
 	// entry. It also adds return slots, which keep a reserved item's place in its stack, and records
 	// the op of each name's last change.
 	BoundedSince    = 4
-	CompareSince    = 4 // members answer hash checks, and compare their states
 	ExactSince      = 4 // services: the extended encoding and hash of package exact; UTF-8 results
 	MatchListsSince = 4 // the condition of a put or delete may list several revisions
 	MaxReplySince   = 4 // a request can limit the size of its reply (Request.MaxReply)
@@ -48,9 +47,7 @@ const (
 	// OwnersSince ties a node-assigned request ID to the token that made the request. A retry with a
 	// token also finds a write that was made without a token.
 	OwnersSince     = 4
-	QuotaSince      = 4 // the data can have a quota (Settings.MaxDataBytes)
 	RedisSince      = 4 // the Redis protocol, with strings and lists
-	RestoreSince    = 4 // a cluster can begin with restored data
 	TimedReadsSince = 4 // the answer to a ReadIndex request has the leader's log time
 )
 
@@ -74,16 +71,14 @@ const (
 //   - costs: are lower for APPEND, EXPIRE, RENAME, LSET and DBSIZE. The quota is checked after the
 //     space for the reply.
 const (
-	BackupRoleSince = 5 // every member can load a tokens file with the role backup
-	DatabasesSince  = 5 // databases other than 0
-	GuardsSince     = 5 // a retry may differ in its conditions, such as its watched names
-	ImportsSince    = 5 // data can be imported into the store
+	DatabasesSince = 5 // databases other than 0
+	GuardsSince    = 5 // a retry may differ in its conditions, such as its watched names
+	ImportsSince   = 5 // data can be imported into the store
 	// IncrementalSince makes commands on large data cheaper: APPEND does not copy a long string, SCAN
 	// finds its cursor in an index, and an item of a list is changed in place.
 	IncrementalSince = 5
 	JobsSince        = 5 // delayed items, backoff, and reserves of many items
 	JudgedSince      = 5 // at the quota, a write is refused for its effect, not for its kind
-	LagSince         = 5 // a member reports its lag in applying the log (ReadAsk.LagMs)
 	PubSubSince      = 5 // PUBLISH and subscriptions
 	RetryByIDSince   = 5 // a node-assigned request ID works as an idempotency key
 	ScriptsSince     = 5 // scripts and their settings
@@ -160,13 +155,11 @@ const (
 const (
 	// DeliverySince lets a Redis reply hold one element of any size. A read of streams with COUNT may
 	// return fewer entries, so that its reply fits.
-	DeliverySince      = 7
-	DraftsSince        = 7 // a request copies a long string once, however often it changes it
-	HigherStepsSince   = 7 // the former default of max_script_steps rises to that of a new cluster
-	HashMarginSince    = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
-	ForwardedTimeSince = 7 // the reply to a forwarded read has log time and wall clock
+	DeliverySince    = 7
+	DraftsSince      = 7 // a request copies a long string once, however often it changes it
+	HigherStepsSince = 7 // the former default of max_script_steps rises to that of a new cluster
+	HashMarginSince  = 7 // a value in a hash may exceed max_value_bytes by a sixteenth
 
-	NamesSince     = 7 // the roster has the names of members
 	NonVotersSince = 7 // the roster marks non-voters; only voters count in a comparison of states
 
 	ReturnDetailsSince = 7 // an undelivered item gets back its job and its key's deadline
@@ -201,14 +194,8 @@ const (
 //     would have cut a page, it is undone and runs again as at version 7. The steps of both
 //     attempts count for the entry.
 const (
-	ConfirmationsSince = 8 // the roster marks the non-voters that have taken part in the cluster
-	FoundingSince      = 8 // nodes that wait for a cluster agree on its first members
-	KeyExpirySince     = 8 // the reply to a read of a key has its expiry
-	HandoversSince     = 8 // all members hold their Redis writes before a planned transfer
-	WholePagesSince    = 8 // a read with COUNT is cut short only if its request would fail otherwise
-	// StopCallsSince makes a voter ask the leader before it stops. The leader's list of members also
-	// shows which voters are available.
-	StopCallsSince = 8
+	KeyExpirySince  = 8 // the reply to a read of a key has its expiry
+	WholePagesSince = 8 // a read with COUNT is cut short only if its request would fail otherwise
 )
 
 // Version 9, of release 0.8.
@@ -221,16 +208,7 @@ const (
 //     which sends {"op":"reach"} to the others, and replies with those that have answered, as
 //     reached.
 //   - CallReply: a list of members has held_ms.
-//   - Hello: the fields Pair and Routes. They leave no lasting state, so two nodes use them as soon
-//     as both support this version, even with --hold-upgrades.
-const (
-	AskTermsSince        = 9 // the term in a ReadIndex request can confirm the leadership
-	BatchAsksSince       = 9 // a follower resends a batch only if its leader lacks it
-	EntryConnectionSince = 9 // entries and batches have a connection of their own
-	HolderAgesSince      = 9 // the list of members shows how long the leader has known each one
-	ReachCallsSince      = 9 // before it stops, a leader asks which voters reach each other
-	RoutesSince          = 9 // a member reports the addresses at which it reaches the others
-)
+//   - Hello: the fields Pair and Routes.
 
 // Version 10, of release 0.9.
 //

@@ -33,9 +33,9 @@ type (
 	ReadAsk struct {
 		ID    uint64 // never used twice by one node, over all its boots
 		Space Space  // of the node that asks
-		LagMs uint64 // of its applier; 0 before cluster version LagSince
-		// Term is the asker's term, read after its reads began. With 0, as before cluster version
-		// AskTermsSince, the question does not confirm the leader.
+		LagMs uint64 // of its applier
+		// Term is the asker's term, read after its reads began. With 0, the question does not confirm
+		// the leader.
 		Term uint64
 	}
 	// ReadAnswer answers ReadAsk.
