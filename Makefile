@@ -106,13 +106,16 @@ portable: ## vet for macOS, build client and raft for Windows, and test the memo
 # Nodes that are built with different releases of Go must agree; see test/gorelease.
 NEWEST_GO ?= go$(shell $(GO) list -m -f '{{.Version}}' go@latest)
 
-newest-go: ## go test ./... and the framework's tests with the newest Go; NEWEST_GO=go1.27.3
+old-json: # compare the pinned JSON with the encoder of Go 1.26, which later releases still include
+	GOEXPERIMENT=nojsonv2 $(GO) test ./internal/base/stablejson ./internal/base/jsonvalue
+
+newest-go: old-json ## go test ./... and the framework's tests with the newest Go; NEWEST_GO=go1.27.3
 	@export GOTOOLCHAIN=$(NEWEST_GO) && $(GO) version && $(SUITE) unit framework
 
 vulnerabilities: ## govulncheck, which needs the internet
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
-.PHONY: weekly portable newest-go vulnerabilities new-seeds client-seeds
+.PHONY: weekly portable old-json newest-go vulnerabilities new-seeds client-seeds
 
 # It needs root, debootstrap, systemd-container, podman and crun.
 test-hosts: ## the package under systemd, and the image in podman; ONLY=Systemd

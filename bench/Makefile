@@ -70,7 +70,7 @@ bench/out/etcd: bench/etcd/go.mod
 	@touch $@
 
 bench/out/nats-server:
-	GOBIN='$(CURDIR)/bench/out' $(GO) install github.com/nats-io/nats-server/v2@v2.15.3
+	GOBIN='$(CURDIR)/bench/out' $(GO) install github.com/nats-io/nats-server/v2@v2.15.4
 
 bench/out/.npm/node_modules: test/redisclients/testdata/package.json
 	mkdir -p $(@D) && cp $< $(@D)

@@ -57,7 +57,7 @@ func hasMarshaler(v reflect.Value) bool {
 	if v.CanAddr() && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
 		t = reflect.PointerTo(t)
 	}
-	_, hasMethodOfV2 := t.MethodByName("MarshalJSONTo") // encoding/json calls it from Go 1.27 on
+	_, hasMethodOfV2 := t.MethodByName("MarshalJSONTo") // encoding/json calls it too
 	return hasMethodOfV2 || t.Implements(reflect.TypeFor[json.Marshaler]()) ||
 		t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }

@@ -12,7 +12,7 @@ import (
 // json replaces invalid bytes by U+FFFD, so different strings would become equal. text is the
 // argument's JSON encoding.
 func checkStrings(text []byte, in any) error {
-	// Go 1.26 writes the replacement as an escape, and Go 1.27 as the character itself.
+	// Package json writes the character itself, or an escape under GOEXPERIMENT=nojsonv2.
 	if !bytes.Contains(text, []byte(`\ufffd`)) && !bytes.Contains(text, []byte("\ufffd")) {
 		return nil
 	}

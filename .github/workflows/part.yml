@@ -24,7 +24,7 @@ jobs:
     timeout-minutes: ${{ inputs.minutes }}
     # The tests use Debian's packages, and create mounts and network namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -35,7 +35,7 @@ jobs:
       - id: go
         uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false
       # Each part builds other packages. drystone-tests has the binary of the last release.

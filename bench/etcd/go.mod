@@ -2,7 +2,7 @@
 // with the dependencies of its release, and so that checking the benchmark does not compile it.
 module github.com/drystone-store/drystone/bench/etcd
 
-go 1.26.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// pathsFollowInput reports whether the path in a json.UnmarshalTypeError follows the input, as it
-// does since Go 1.27: "items.1.size". In Go 1.26 it has only the declared fields: "Items.Size".
+// pathsFollowInput reports whether the path in a json.UnmarshalTypeError follows the input, such as
+// "items.1.size". Under GOEXPERIMENT=nojsonv2, it has only the declared fields: "Items.Size".
 var pathsFollowInput = sync.OnceValue(func() bool {
 	err := json.Unmarshal([]byte(`[""]`), new([]int))
 	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)

@@ -1,4 +1,7 @@
-//go:build !go1.27
+//go:build !goexperiment.jsonv2
+
+// These tests compare with the encoder of Go 1.26, which GOEXPERIMENT=nojsonv2 selects. `make
+// old-json` runs them.
 
 package stablejson
 

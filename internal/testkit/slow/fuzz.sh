@@ -11,13 +11,11 @@ trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 cache=$($GO env GOCACHE)/fuzz
 
-# fuzz runs one fuzz test in the current directory. A run may end with "context deadline exceeded"
-# and no input (go.dev/issue/75804, fixed in Go 1.27), which is not a failure.
+# fuzz runs one fuzz test in the current directory.
 fuzz() {
 	"$temp/test" -test.run '^$' -test.fuzz "^$1\$" -test.fuzztime "$duration" \
 		-test.fuzzminimizetime 2s -test.fuzzcachedir "$cache/$($GO list)" >"$temp/output" 2>&1 && return
 	input=$(sed -n 's/^ *Failing input written to //p' "$temp/output")
-	[ -z "$input" ] && grep -qx ' *context deadline exceeded' "$temp/output" && return
 	cat "$temp/output"
 	if [ -n "$input" ]; then
 		echo "To repeat it, save these lines as $dir/$input, and run: go test $dir -run $1"

@@ -1,4 +1,4 @@
 // This file keeps the recordings out of the download of the module above.
 module recordings
 
-go 1.26.0
+go 1.27.0

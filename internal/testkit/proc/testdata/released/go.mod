@@ -1,4 +1,4 @@
 // This file keeps the archives out of the download of the module above.
 module released
 
-go 1.26.0
+go 1.27.0
