@@ -15,8 +15,7 @@ import (
 func RunCommand(t *testing.T, args ...string) (string, int) {
 	t.Helper()
 	out, err := exec.Command(proc.Binary(t), args...).CombinedOutput()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return string(out), exit.ExitCode()
 	} else if err != nil {
 		t.Fatal(err)

@@ -31,7 +31,7 @@ func WrapMarkdown(text string) string {
 // splitAtBreaks splits text at the spaces that a newline can replace without changing its meaning.
 func splitAtBreaks(text string) []string {
 	var parts []string
-	for _, word := range strings.Split(text, " ") {
+	for word := range strings.SplitSeq(text, " ") {
 		last := len(parts) - 1
 		if last >= 0 && (strings.Count(parts[last], "`")%2 == 1 || mayStartBlock(word)) {
 			parts[last] += " " + word

@@ -119,8 +119,7 @@ func Error(purpose, address string, err error) error {
 	case errors.Is(err, syscall.EACCES):
 		return failure.New("%s address %s: no permission to listen on port %s", purpose, address, port)
 	}
-	var dns *net.DNSError
-	if errors.As(err, &dns) {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
 		return failure.New("%s address %s: cannot resolve host %s", purpose, address, dns.Name)
 	}
 	return failure.New("cannot listen on %s address %s: %s", purpose, address, words.Cause(err))

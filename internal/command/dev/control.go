@@ -170,8 +170,7 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 
 func writeError(w http.ResponseWriter, err error) {
 	body := controlError{Text: err.Error()}
-	var f *failure.Error
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*failure.Error](err); ok {
 		body.Next = f.Next
 	}
 	writeJSON(w, http.StatusConflict, body)

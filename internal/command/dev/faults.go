@@ -75,8 +75,7 @@ func (s supervisorClient) call(ctx context.Context, method, route string, result
 		return err
 	}
 	err = c.call(ctx, method, route, result)
-	var f *failure.Error
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*failure.Error](err); ok {
 		name := s.program.Name
 		return &faults.ProcessError{
 			Detail: words.OfProgram(name, f.Text), Next: words.OfProgram(name, f.Next),

@@ -75,7 +75,7 @@ func listChangedDirs(commit string) (dirs []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range strings.Fields(tracked + untracked) {
+	for file := range strings.FieldsSeq(tracked + untracked) {
 		if !strings.Contains(file, "testdata/") {
 			dirs = append(dirs, path.Dir(file))
 		}
@@ -90,7 +90,7 @@ func readCommitted(commit, dir string) (declarations, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range strings.Fields(files) {
+	for file := range strings.FieldsSeq(files) {
 		if !strings.HasSuffix(file, "_test.go") {
 			continue
 		}
