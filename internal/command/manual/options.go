@@ -55,6 +55,7 @@ func options(flags *pflag.FlagSet) (all []option) {
 		one := pflag.NewFlagSet("", pflag.ContinueOnError)
 		one.AddFlag(f)
 		synopsis, description, _ := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  ")
+		synopsis = strings.TrimSuffix(synopsis, "[=true|false]") // a boolean flag needs no value
 		all = append(all, option{f.Name, synopsis, strings.Join(strings.Fields(description), " ")})
 	})
 	return all
