@@ -40,7 +40,16 @@ func (s lenientDuration) Set(text string) error {
 type lenientScalar struct{ pflag.Value }
 
 func (t lenientScalar) Set(text string) error {
-	return t.Value.Set(nodeconfig.TrimNumber(text))
+	text = nodeconfig.TrimNumber(text)
+	err := t.Value.Set(text)
+	if err == nil {
+		return nil
+	}
+	// pflag returns the same error for an integer that is too large as for other text.
+	if _, cause := strconv.ParseInt(text, 0, 0); errors.Is(cause, strconv.ErrRange) {
+		return cause
+	}
+	return err
 }
 
 // RelaxFlags makes the duration, number and boolean flags of c and its subcommands lenient. A

@@ -4,7 +4,27 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 )
+
+func TestIntegerFlagErrors(t *testing.T) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.Int("int", 0, "")
+	flags.Int64("int64", 0, "")
+	flags.Uint64("uint64", 0, "")
+	flags.VisitAll(func(f *pflag.Flag) {
+		RelaxFlag(f, false)
+		for text, want := range map[string]string{
+			"18446744073709551616": "the number is out of range",
+			"many":                 "must be a whole number",
+		} {
+			if got := FormatValueError(f, f.Value.Set(text)); got != want {
+				t.Errorf("--%s %s: got %q, want %q", f.Name, text, got, want)
+			}
+		}
+	})
+}
 
 // FuzzParseTime checks that an invalid time is a usage error that names its flag.
 func FuzzParseTime(f *testing.F) {
