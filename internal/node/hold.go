@@ -14,12 +14,14 @@ import (
 
 // As the leader, a node raises an older cluster to api.MinClusterVersion, whatever the members
 // allow. That would end the rollback which --hold-upgrades promises. So a node with that flag does
-// not start on the data of such a cluster.
+// not start on the data of such a cluster. If it began empty, and has received such data from a
+// leader of the previous release, it stops before it can become the leader.
 
 // HoldError means that Config.HoldUpgrades is set, but that the data directory has a cluster
 // version at which this release cannot hold the cluster.
 type HoldError struct {
 	Version uint64 // the cluster version of the data
+	hasRun  bool   // the node has stopped at an election, and not at its start
 }
 
 // Cause returns the part of the error that says what is wrong.
@@ -30,9 +32,13 @@ func (e *HoldError) Cause() string {
 
 // Advice returns the part of the error that says what to do, with one sentence on each line.
 func (e *HoldError) Advice() string {
-	return fmt.Sprintf("Nothing was changed, so the former release still starts on this directory.\n"+
-		"Either take a backup, stop all nodes, and start this release on each without "+
-		"--hold-upgrades, which allows no rollback.\n"+
+	outcome := "Nothing was changed, so the former release still starts on this directory.\n"
+	if e.hasRun {
+		outcome = "The node has stopped, because it would raise the version as the leader. Release " +
+			api.PreviousRelease + " starts on this directory.\n"
+	}
+	return outcome + fmt.Sprintf("Either take a backup, stop all nodes, and start this release on "+
+		"each without --hold-upgrades, which allows no rollback.\n"+
 		"Or first upgrade node by node to release %s, and end its hold, so that the cluster has "+
 		"version %d.\n"+
 		"If the cluster has reached version %[2]d while this node was down, start this node once "+
@@ -68,6 +74,28 @@ func checkHold(dir disk.Dir) error {
 		return nil
 	}
 	return &HoldError{Version: max(1, log.version)}
+}
+
+// checkCampaign returns a *HoldError if this node has --hold-upgrades, and campaigns in a cluster
+// that has admitted it below the floor, or that a leader has kept there. The loop must then stop
+// the node, before it sends the vote requests. A follower goes on, because a quorum may need it.
+func (n *member) checkCampaign() error {
+	if !n.config.HoldUpgrades {
+		return nil
+	}
+	applied := &n.point.Load().Point
+	if applied.Version >= n.config.minClusterVersion() {
+		return nil
+	}
+	isAdmitted := n.admission > 0 && applied.Index >= n.admission
+	if isAdmitted || n.replica.IsKeptBelowFloor() {
+		n.loop.mustNotLead = true
+	}
+	role := n.replica.Status().Role
+	if !n.loop.mustNotLead || role != raft.Candidate && role != raft.Leader {
+		return nil
+	}
+	return &HoldError{Version: max(1, applied.Version), hasRun: true}
 }
 
 // newestSnapshotVersion returns the cluster version of the newest snapshot, or 0 if there is none

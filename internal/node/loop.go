@@ -30,6 +30,8 @@ type loop struct {
 	observedAt uint64
 	drained    bool
 
+	mustNotLead bool // until the floor is applied; see checkCampaign
+
 	ticker  ticker
 	alarm   *time.Timer // wakes the loop's goroutine at the time that the host has asked for
 	alarmAt uint64      // when it fires, in ms
@@ -101,6 +103,10 @@ func (n *member) turn(ticked bool) {
 	}
 	now := ms(uptime)
 	n.host.Handle(now, &l.events)
+	if err := n.checkCampaign(); err != nil {
+		n.fail(err)
+		return
+	}
 	handedOver := !l.drained && n.host.HandOver(now)
 	for fx, more := n.host.Ready(now); more; fx, more = n.host.Ready(now) {
 		n.carryOut(&fx, l.out)

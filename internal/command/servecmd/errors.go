@@ -125,6 +125,7 @@ func exitError(p *servePlan, err error) error {
 		listen   *server.ListenError
 		damage   *wal.DamageError
 		restored *storage.RestoredDataError
+		hold     *node.HoldError
 	)
 	unsuitable := failure.UnsuitableDir(p.dir, err)
 	switch {
@@ -134,6 +135,8 @@ func exitError(p *servePlan, err error) error {
 		return nil
 	case errors.As(err, &load):
 		return startError(p, load.Cause)
+	case errors.As(err, &hold):
+		return startError(p, hold)
 	case errors.As(err, &listen):
 		return cli.Errorf("the HTTP listener on %s failed: %s", listen.Address, words.Cause(listen.Cause))
 	case errors.As(err, &damage):

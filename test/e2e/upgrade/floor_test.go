@@ -187,6 +187,40 @@ func TestFloorUnderALeaderThatHoldsBelowIt(t *testing.T) {
 	e2e.WaitEqual(t, c.URLs())
 }
 
+// A node that joins with an empty directory passes the check at its start. It votes, but stops
+// before it can lead, and the last release takes over its directory.
+func TestFloorKeepsAHeldJoinerFromLeading(t *testing.T) {
+	t.Parallel()
+	old := proc.LastRelease(t).Binary
+	for _, engine := range []string{"native", "etcd"} {
+		t.Run(engine, func(t *testing.T) {
+			c := proc.Start(t, proc.Options{
+				Nodes: 1, Binary: old, Flags: []string{"--engine", engine, holdFlag},
+			})
+			leader := c.Node(1)
+			awaitClusterVersion(c, api.MinClusterVersion-1)
+			joiner := c.Add("--join", "--cluster", leader.Peer)
+			joiner.Upgrade(proc.Binary(t))
+			joiner.Start("--election", "20s") // so it campaigns before it has the health needs_upgrade
+			awaitMembers(t, joiner, []recordedMember{{1, "", "voter"}, {2, "", "voter"}})
+			e2e.MustCall(t, "PUT", leader.URL()+"/v1/stacks/held", "held", "")
+
+			e2e.RunCommand(t, "leader", "transfer", "2", "--endpoints", leader.HTTP, "--timeout", "2s")
+			if status := joiner.Exited(); status != 1 {
+				t.Errorf("the exit status is %d", status)
+			}
+			if log := joiner.Log(); !strings.Contains(log, "the data has cluster version 14,") {
+				t.Errorf("the exit message does not name the version: %s", log)
+			}
+			joiner.Upgrade(old)
+			joiner.Start()
+			c.WaitReady()
+			e2e.WaitEqual(t, c.URLs())
+			awaitClusterVersion(c, api.MinClusterVersion-1)
+		})
+	}
+}
+
 func TestFloorThroughARollbackUnderLoad(t *testing.T) {
 	t.Parallel()
 	old := proc.LastRelease(t).Binary
