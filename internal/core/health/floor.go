@@ -25,9 +25,11 @@ func (v *View) whyNeedsUpgrade() string {
 	case v.Floor.IsKeptBelow:
 		return fmt.Sprintf("the leader, node %d, keeps the cluster at version %d, and this node's "+
 			"release serves only at version %d or later. Send requests to the nodes of release %s. To "+
-			"raise the version, restart those nodes without --hold-upgrades, and start, upgrade or "+
-			"remove each member that is down or runs an older release", v.Raft.Leader,
-			max(1, v.Applied.Point.Version), v.Floor.Version, api.PreviousRelease)
+			"raise the version, first restart this node without --hold-upgrades, if it has that flag. "+
+			"Then restart the nodes of %[4]s without --hold-upgrades, and start, upgrade or remove each "+
+			"member that is down or runs an older release. To keep the version instead, start this node "+
+			"with release %[4]s, because without the flag it raises the version as the leader",
+			v.Raft.Leader, max(1, v.Applied.Point.Version), v.Floor.Version, api.PreviousRelease)
 	}
 	return ""
 }

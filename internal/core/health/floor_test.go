@@ -39,3 +39,23 @@ func TestFloorInTheStatus(t *testing.T) {
 		}
 	}
 }
+
+// A node with --hold-upgrades exits if the restart of the old leader makes it campaign, so it must
+// lose the flag before that restart.
+func TestFloorReasonOrdersTheSteps(t *testing.T) {
+	v := View{Floor: Floor{Version: api.MinClusterVersion, IsKeptBelow: true}}
+	v.Raft.Leader = 2
+	reason := v.whyNeedsUpgrade()
+	rest := reason
+	for _, step := range []string{
+		"first restart this node without --hold-upgrades",
+		"Then restart the nodes of " + api.PreviousRelease + " without --hold-upgrades",
+		"To keep the version instead, start this node with release " + api.PreviousRelease,
+	} {
+		var found bool
+		_, rest, found = strings.Cut(rest, step)
+		if !found {
+			t.Fatalf("the reason lacks %q, or has it too early: %s", step, reason)
+		}
+	}
+}
