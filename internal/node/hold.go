@@ -87,8 +87,7 @@ func (n *member) checkCampaign() error {
 	if applied.Version >= n.config.minClusterVersion() {
 		return nil
 	}
-	isAdmitted := n.admission > 0 && applied.Index >= n.admission
-	if isAdmitted || n.replica.IsKeptBelowFloor() {
+	if staysBelowFloor(applied, n.admission, n.replica.IsKeptBelowFloor()) {
 		n.loop.mustNotLead = true
 	}
 	role := n.replica.Status().Role
@@ -96,6 +95,17 @@ func (n *member) checkCampaign() error {
 		return nil
 	}
 	return &HoldError{Version: max(1, applied.Version), hasRun: true}
+}
+
+// staysBelowFloor reports whether a node that has applied a version below the floor must take it
+// for the cluster's current version. admission is member.admission.
+func staysBelowFloor(applied *statemachine.Point, admission uint64, isKeptBelow bool) bool {
+	if admission > 0 {
+		return applied.Index >= admission || isKeptBelow
+	}
+	// A leader of the previous release gives a new cluster no version while a founder is down. This
+	// node, as another founder, may give it the floor, as it would have done as the first leader.
+	return isKeptBelow && applied.Version > 0
 }
 
 // newestSnapshotVersion returns the cluster version of the newest snapshot, or 0 if there is none

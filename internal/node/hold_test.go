@@ -127,3 +127,22 @@ func TestHoldRefusesOnlyDataBelowTheFloor(t *testing.T) {
 		})
 	}
 }
+
+func TestHoldStaysBelowFloor(t *testing.T) {
+	for name, c := range map[string]struct {
+		version, admission uint64
+		isKeptBelow, want  bool
+	}{
+		"a joiner before its admission":       {14, 11, false, false},
+		"a joiner at its admission":           {14, 10, false, true},
+		"a joiner of a cluster of version 1":  {0, 10, true, true},
+		"a founder before the raise":          {14, 0, false, false},
+		"a founder under a leader that holds": {14, 0, true, true},
+		"a founder while another one is down": {0, 0, true, false},
+	} {
+		applied := statemachine.Point{Index: 10, Version: c.version}
+		if got := staysBelowFloor(&applied, c.admission, c.isKeptBelow); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
