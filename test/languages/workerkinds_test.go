@@ -70,7 +70,8 @@ func startGoWorker(r *trial) *worker {
 }
 
 func startPythonWorker(r *trial) *worker {
-	return startPython(r.t, r.environment(), "testdata/faultworker.py", r.kind.name,
+	env := append(r.environment(), "PYTHONPATH="+packageDir+":"+exampleDir)
+	return startPython(r.t, env, "testdata/faultworker.py", r.kind.name,
 		trialStack, fmt.Sprint(r.lease.Seconds()), fmt.Sprint(r.maxDeliveries))
 }
 
