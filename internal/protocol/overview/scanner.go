@@ -20,6 +20,9 @@ const (
 	// maxRechecked bounds the one read that checks stuck queues again. Further queues that seem stuck
 	// are reported without that check.
 	maxRechecked = 1000
+	// abandonedWait is how much longer a request waits for its turn once its caller seems to have
+	// left. A client that has only closed its side of the connection still expects the response.
+	abandonedWait = 100 * time.Millisecond
 )
 
 // Node is the node whose queues are scanned: a *gateway.Gateway, or a fake in tests.
@@ -36,7 +39,7 @@ type Request struct {
 	// LogTime is the leader's log time. The node's own state lags behind it in an idle cluster.
 	LogTime  uint64
 	Deadline time.Time
-	// Abandoned is closed when the caller has left. The request then stops waiting for its turn.
+	// Abandoned is closed when the caller has left. The request then soon stops waiting.
 	Abandoned <-chan struct{}
 }
 
@@ -89,11 +92,7 @@ func (s *Scanner) Scan(r Request) (Result, api.Code) {
 
 // readPages waits for the slot, and then adds each queue to the result or to the suspects.
 func (s *scan) readPages(slot chan struct{}) api.Code {
-	select {
-	case slot <- struct{}{}:
-	case <-s.Abandoned:
-		return api.CodeOverload
-	case <-time.After(time.Until(s.Deadline)):
+	if !s.takeSlot(slot) {
 		return api.CodeOverload
 	}
 	// After a scan of 20 ms, the slot stays full for another 20 ms. So even clients that poll without
@@ -120,6 +119,23 @@ func (s *scan) readPages(slot chan struct{}) api.Code {
 			return api.CodeOverload
 		}
 		list.After = page.Next
+	}
+}
+
+// takeSlot waits for the slot, and reports whether it has got it in time.
+func (s *scan) takeSlot(slot chan struct{}) bool {
+	select {
+	case slot <- struct{}{}:
+		return true
+	case <-time.After(time.Until(s.Deadline)):
+		return false
+	case <-s.Abandoned:
+	}
+	select {
+	case slot <- struct{}{}:
+		return true
+	case <-time.After(abandonedWait):
+		return false
 	}
 }
 

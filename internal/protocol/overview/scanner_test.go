@@ -76,6 +76,20 @@ func TestScanWaitsForAnotherScanUntilItsDeadline(t *testing.T) {
 	}
 }
 
+// A client may close its side of the connection, and still read the response.
+func TestScanTakesAFreeTurnAfterAHalfClose(t *testing.T) {
+	t.Parallel()
+	request := firstPage(time.Minute)
+	closed := make(chan struct{})
+	close(closed)
+	request.Abandoned = closed
+	for range 50 {
+		if _, code := NewScanner(fakeNode{}).Scan(request); code != "" {
+			t.Fatalf("got %q from an idle scanner", code)
+		}
+	}
+}
+
 func TestScanStopsWaitingWhenItsCallerLeaves(t *testing.T) {
 	t.Parallel()
 	scanner := NewScanner(fakeNode{})

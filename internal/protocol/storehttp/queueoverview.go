@@ -10,6 +10,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
+	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/overview"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
@@ -46,12 +47,21 @@ func serveOverview(x *web.Exchange, scanner *overview.Scanner) {
 	request.Abandoned = x.Request().Context().Done()
 	result, code := scanner.Scan(request)
 	if code != "" {
-		x.Fail(x.Call.Refusal(code))
+		x.Header().Del("Drystone-Term") // the first read has set it, but an error has none
+		x.Fail(scanError(x, code))
 		return
 	}
 	x.SendRendered(http.StatusOK, web.JSONType, func(dst []byte, out *webjson.Pieces) []byte {
 		return appendOverview(dst, &result, out)
 	})
+}
+
+func scanError(x *web.Exchange, code api.Code) *gateway.Error {
+	if code != api.CodeOverload {
+		return x.Call.Refusal(code)
+	}
+	return gateway.NewError(code, "The node could not scan its queues in time.").
+		Advise("Retry, allow more time with Drystone-Timeout, or set a prefix.")
 }
 
 func readOverviewRequest(x *web.Exchange) (r overview.Request, ok bool) {
