@@ -209,7 +209,8 @@ func (c *cluster) startGhosts(formed map[uint64]string) map[uint64]*ghost {
 			continue
 		}
 		g := &ghost{hello: wire.Hello{Node: id, Boot: 1, Incarnation: incarnation(id),
-			Cluster: formed[id], Features: wire.FeatureLineups | wire.FeatureConfirmed}}
+			Cluster: formed[id], Knows: api.ClusterVersion,
+			Features: wire.FeatureLineups | wire.FeatureConfirmed}}
 		tr, err := transport.Start(transport.Config{
 			Listener: transport.AdaptListener(config.PeerListener),
 			Dial:     transport.AdaptDial(config.Dial),
@@ -247,7 +248,8 @@ func TestFormedNodeShakesHandsAgain(t *testing.T) {
 		}
 		// One of them was emptied between its handshake and the forming. Nothing that it says counts.
 		ghosts[3].change(to, func() { ghosts[3].hello.Incarnation = incarnation(9) })
-		n.Met(wire.Hello{Node: 3, To: 1, Boot: 2, Incarnation: incarnation(9)})
+		n.Met(wire.Hello{Node: 3, To: 1, Boot: 2, Incarnation: incarnation(9),
+			Knows: api.ClusterVersion})
 		if n.hears(3, incarnation(9)) {
 			t.Error("a handshake that was judged before the cluster formed is trusted")
 		}
@@ -258,7 +260,8 @@ func TestFormedNodeShakesHandsAgain(t *testing.T) {
 func (n *Node) hears(id uint64, incarnation string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.membership.Accepts(n.now(), &wire.Hello{Node: id, Incarnation: incarnation})
+	return n.membership.Accepts(n.now(), &wire.Hello{Node: id, Incarnation: incarnation,
+		Knows: api.ClusterVersion})
 }
 
 // TestFrozenVoters: whose connections stand, and who says nothing, does not answer.
