@@ -43,7 +43,7 @@ suite_e2e() { TEST_SLOW=1 gotest -p 2 ./test/e2e/... || result=1; }
 suite_framework() {
 	TEST_SLOW=1 gotest ./drystonetest ./test/framework || result=1
 	for module in examples/*/go.mod test/outbox/go.mod; do
-		(cd "${module%/go.mod}" && gotest .) || result=1
+		(cd "${module%/go.mod}" && gotest ./...) || result=1
 	done
 }
 
