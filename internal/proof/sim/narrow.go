@@ -63,7 +63,7 @@ type narrowPeer struct {
 	copies    [largeEntries]int // how often each large entry was sent to it
 	isProbed  bool              // the trial has broken the leader's connection to it
 	batch     uint64            // the number of its large batch; 0: it has sent none
-	mayResend bool              // one of its batches was refused, or lost before the trial
+	mayResend bool              // one of its batches was refused, dropped, or lost before the trial
 	mayFill   bool              // it may resend its large batch once, to fill a gap in the log
 
 	watch    wire.EntryWatch // watches its entry connection from the leader
@@ -202,8 +202,20 @@ func (w *world) sayNarrow(p packet, m wire.Message) {
 		}
 		tally := peer.bulkSent
 		arrives = func() { w.arrivesFromLeader(p, m, tally) }
+	} else if forward, isForward := m.Peer.(api.Forward); isForward {
+		arrives = func() { w.batchArrives(p, forward) }
 	}
 	w.sendAfter(max(0, on.free-w.now), on, from, to, arrives)
+}
+
+// batchArrives delivers a forwarded batch. A leader drops a batch whose time is more than a retry
+// interval ahead of its own clock, which happens if the two clocks run at very different speeds.
+// Such a batch is lost, and not only slow.
+func (w *world) batchArrives(p packet, m api.Forward) {
+	if int64(m.EncodedAt-p.conn.to.clock()) > int64(w.plan.retryMs) {
+		w.narrow.peers[p.conn.from.index].mayResend = true
+	}
+	p.arrives()
 }
 
 // arrivesFromLeader delivers a message from the leader, as the receiver in package transport does.
