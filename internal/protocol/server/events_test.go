@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,12 +84,19 @@ func TestEventsOfACluster(t *testing.T) {
 	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	servers := newCluster(t).StartAll()
-	slowly := time.NewTicker(100 * time.Millisecond) // a busy node does not tell of each request
-	defer slowly.Stop()
-	for range 5 {
-		post(t, "http://"+servers[0].Address()+"/v1/stacks/s/push", "x")
-		<-slowly.C
-	}
+	push := "http://" + servers[0].Address() + "/v1/stacks/s/push"
+	post(t, push, "x")
+	// A node reports only a sample of its requests, so pushes go on until one has been reported.
+	ctx, stopPushes := context.WithCancel(t.Context())
+	var pushes sync.WaitGroup
+	pushes.Go(func() {
+		for ctx.Err() == nil {
+			if reply, err := http.Post(push, "text/plain", strings.NewReader("x")); err == nil {
+				reply.Body.Close()
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
 	wishes := map[string]func(happening) bool{
 		"somebody stands": func(h happening) bool { return h.Rule == "C.1" && h.Kind == "decided" },
 		"a vote arrives": func(h happening) bool {
@@ -113,6 +121,8 @@ func TestEventsOfACluster(t *testing.T) {
 		}
 	}
 	hear(t, servers[2], "?past_ms=600000", wishes)
+	stopPushes()
+	pushes.Wait()
 	if err := servers[0].Close(t.Context()); err != nil {
 		t.Error(err)
 	}
