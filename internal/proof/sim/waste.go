@@ -92,10 +92,12 @@ func (h *server) creditReply(m *raft.Message) {
 	if !isReplyToLeader(m) {
 		return
 	}
-	x := h.wasteFor(m.From, m.Term)
-	if x.term != m.Term {
+	// A reply of a later term must not begin a new count. The messages that earlier replies have
+	// caused in the same turn are still to be sent, and need their allowance.
+	if s := h.core.Status(); s.Role != raft.Leader || s.Hard.CurrentTerm != m.Term {
 		return
 	}
+	x := h.wasteFor(m.From, m.Term)
 	switch reply := m.Body.(type) {
 	case raft.HeartbeatReply:
 		x.creditHeartbeat(h.world.now)
