@@ -113,7 +113,8 @@ func (o *ClusterView) printWarnings(w io.Writer) {
 		}
 		answered++
 		if warning := n.Status.Warning; warning != "" {
-			if nodes[warning] = append(nodes[warning], n.ID); len(nodes[warning]) == 1 {
+			nodes[warning] = append(nodes[warning], n.ID)
+			if len(nodes[warning]) == 1 {
 				warnings = append(warnings, warning)
 			}
 		}
