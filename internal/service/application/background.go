@@ -117,9 +117,12 @@ func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 // compareLoop returns when ctx is canceled, or the node's replay is known to differ.
 func (i *Instance) compareLoop(ctx context.Context, n Node) {
 	interval := i.App.CompareInterval
-	ticker, schedule := time.NewTicker(interval), comparisonSchedule{interval: interval}
+	schedule := comparisonSchedule{interval: interval}
+	// A node checks twice in each interval. With one check, a follower whose timer is in phase with
+	// the leader's would always report just after the next comparison has begun.
+	ticker := time.NewTicker(interval / 2)
 	defer ticker.Stop()
-	for !i.replay.differs() {
+	for tick := 1; !i.replay.differs(); tick++ {
 		select {
 		case <-ctx.Done():
 			return
@@ -135,7 +138,7 @@ func (i *Instance) compareLoop(ctx context.Context, n Node) {
 			submit(hashReport{status.NodeID, c.At, c.Hash})
 		}
 		schedule.observe(c, time.Now())
-		if status.LeaderID == status.NodeID {
+		if status.LeaderID == status.NodeID && tick%2 == 0 {
 			if start, isDue := schedule.next(c, len(status.Members), time.Now()); isDue {
 				submit(start)
 			}
