@@ -15,7 +15,8 @@ import (
 // As the leader, a node raises an older cluster to api.MinClusterVersion, whatever the members
 // allow. That would end the rollback which --hold-upgrades promises. So a node with that flag does
 // not start on the data of such a cluster. If it began empty, and has received such data from a
-// leader of the previous release, it stops before it can become the leader.
+// leader of the previous release, it stops before it can become the leader. The exception is a
+// founder whose cluster has no version yet; see staysBelowFloor.
 
 // HoldError means that Config.HoldUpgrades is set, but that the data directory has a cluster
 // version at which this release cannot hold the cluster.
@@ -77,8 +78,8 @@ func checkHold(dir disk.Dir) error {
 }
 
 // checkCampaign returns a *HoldError if this node has --hold-upgrades, and campaigns in a cluster
-// that has admitted it below the floor, or that a leader has kept there. The loop must then stop
-// the node, before it sends the vote requests. A follower goes on, because a quorum may need it.
+// that stays below the floor (see staysBelowFloor). The loop must then stop the node, before it
+// sends the vote requests. A follower goes on, because a quorum may need it.
 func (n *member) checkCampaign() error {
 	if !n.config.HoldUpgrades {
 		return nil
