@@ -94,3 +94,13 @@ func TestNoFailoverFromLocalhost(t *testing.T) {
 	c.Node(1).Start()
 	p.says("All 3 nodes respond")
 }
+
+// A page whose shared worker never responds opens a stream of its own.
+func TestDeadSharedWorker(t *testing.T) {
+	t.Parallel()
+	p := open(t, cluster(t, 1)+"#cluster", 1280, 800)
+	p.says("n1 leads")
+	p.run(`window.SharedWorker = function () { return { port: new MessageChannel().port1 }; }`)
+	p.view("raft")
+	p.wait("events", "!drystone.source.polling && drystone.source.clocks.size > 0")
+}

@@ -30,6 +30,7 @@ const delayMs = 60; // nearly all events are here by then; a message that is lat
 const skewMs = 300; // between clocks of machines: less is left as it is
 const pollMs = 1000; // between requests for the status, without a stream of events
 const surveyWaitMs = 500; // for the other members, before a poll is recorded without them
+const firstEventMs = 5000; // after which a tab without any event opens a stream of its own
 const silenceMs = 2000; // after which a stream may come from a node that is frozen
 const pastMs = 60_000; // what is shown of the time before the page was opened
 
@@ -134,7 +135,17 @@ export class Live {
       clocks: new Map(),
       main: new Clock(),
     });
-    const stream = (this.stream = connect(authorization(), !failedOver()));
+    this.connectStream(!failedOver());
+    // A shared worker may never deliver an event after its earlier tab has navigated away.
+    setTimeout(() => {
+      if (this.stream && this.clocks.size === 0) this.connectStream(false);
+    }, firstEventMs);
+  }
+
+  /** Replaces the connection to the stream of events. @param {boolean} shared see connect */
+  connectStream(shared) {
+    this.stopStreams();
+    const stream = (this.stream = connect(authorization(), shared));
     stream.onmessage = ({ data }) =>
       Array.isArray(data) ? data.forEach((e) => this.take(e)) : this.turned(data);
     this.heardAt = performance.now();
