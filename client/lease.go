@@ -121,11 +121,22 @@ func (r *Reserved) UnmarshalJSON(data []byte) error {
 }
 
 // Ack acknowledges a reserved item as processed, and deletes it. It returns ErrLeaseLost if the
-// lease has ended.
+// lease has ended. A job function may acknowledge its own job, as in Txn.
 func (c *Client) Ack(
 	ctx context.Context, stack string, lease uint64, o WriteOptions,
 ) (Meta, error) {
-	return c.aboutLease(ctx, stack, "/ack", lease, 0, o)
+	job := c.runningJob(ctx)
+	if job == nil || job.Stack != stack || job.Lease != lease {
+		return c.aboutLease(ctx, stack, "/ack", lease, 0, o)
+	}
+	if err := job.checkOwnAck(); err != nil {
+		return Meta{}, err
+	}
+	meta, err := c.aboutLease(ctx, stack, "/ack", lease, 0, o)
+	if err == nil {
+		job.staged.isAcked.Store(true)
+	}
+	return meta, err
 }
 
 // Nack releases a reserved item at once, as if its lease had expired. It returns ErrLeaseLost if

@@ -26,10 +26,17 @@ func (w *worker) reportJob(j *Job, err error) {
 	case j == nil:
 		w.client.log(w.taking, "worker error", err, slog.String("stack", strings.Join(w.stacks, ",")))
 	default:
-		w.client.log(w.taking, "job error", err, slog.String("stack", j.Stack),
-			slog.Uint64("job", j.ID), slog.Uint64("delivery", j.Deliveries))
+		attributes := []slog.Attr{slog.String("stack", j.Stack), slog.Uint64("job", j.ID)}
+		if j.Unique != "" {
+			attributes = append(attributes, slog.String("unique", j.Unique))
+		}
+		attributes = append(attributes, slog.Uint64("delivery", j.Deliveries))
+		w.client.log(w.taking, "job error", err, attributes...)
 	}
 }
+
+// reportResult calls reportJob for an error about the job of r.
+func (w *worker) reportResult(r jobResult, err error) { w.reportJob(r.describe(), err) }
 
 func (w *worker) reportRetry(err error) {
 	w.mu.Lock()

@@ -37,7 +37,7 @@ var urgencyOfCode = map[string]urgency{
 	CodeOtherCluster: urgencyOtherCluster, codeNotFound: urgencyOldRelease,
 	CodeNotDrystone: urgencyNotDrystone, codeTLSRequired: urgencyTLSRequired,
 	codeDraining: urgencyDraining, codeBootstrapping: urgencyBootstrapping,
-	codeQuarantined: urgencyQuarantined, codeNoLeader: urgencyNoLeader, "no_space": urgencyNoSpace,
+	codeQuarantined: urgencyQuarantined, codeNoLeader: urgencyNoLeader, codeNoSpace: urgencyNoSpace,
 	codeNotReady: urgencyDecided, codeTableFull: urgencyDecided, codeWindowFull: urgencyDecided,
 	"too_many_sessions": urgencyDecided, "too_many_fences": urgencyDecided,
 }

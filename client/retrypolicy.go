@@ -26,6 +26,8 @@ func decide(k *call, err *Error, awaitsUpgrade bool) decision {
 		return endCall
 	case err.Code == codeTableFull && k.makesRoom:
 		return endCall
+	case err.Code == codeNoSpace && k.failsAtQuota:
+		return endCall
 	case err.isEndpointUnusable, err.Code == CodeOtherCluster:
 		return dropEndpoint
 	case err.isRetryable():

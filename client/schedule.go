@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -37,26 +38,47 @@ func (i interval) Next(after time.Time) time.Time {
 // hour must be 0 to 23, minute 0 to 59, and zone not nil; otherwise Repeat returns an error. Avoid
 // time.Local, which may differ between hosts.
 func Daily(hour, minute int, zone *time.Location) Schedule {
-	switch {
-	case hour < 0 || hour > 23 || minute < 0 || minute > 59:
-		return invalidSchedule(fmt.Sprintf("The time of Daily is %d:%02d; it must be 0:00 to 23:59.",
-			hour, minute))
-	case zone == nil:
-		return invalidSchedule("The zone of Daily is nil; pass time.UTC, or use time.LoadLocation.")
+	return daily{hour: hour, minute: minute, zone: zone}.checked("Daily")
+}
+
+// Weekly is like Daily, but only on the given weekdays of the zone. It needs at least one day;
+// otherwise Repeat returns an error.
+func Weekly(hour, minute int, zone *time.Location, days ...time.Weekday) Schedule {
+	if len(days) == 0 || slices.Min(days) < time.Sunday || slices.Max(days) > time.Saturday {
+		return invalidSchedule("Weekly needs at least one day, and each from time.Sunday to " +
+			"time.Saturday.")
 	}
-	return daily{hour, minute, zone}
+	d := daily{hour: hour, minute: minute, zone: zone}
+	for day := range d.skips {
+		d.skips[day] = !slices.Contains(days, time.Weekday(day))
+	}
+	return d.checked("Weekly")
 }
 
 type daily struct {
 	hour, minute int
 	zone         *time.Location
+	skips        [7]bool // by time.Weekday
+}
+
+// checked returns d, or an invalidSchedule that names the function whose arguments are invalid.
+func (d daily) checked(function string) Schedule {
+	switch {
+	case d.hour < 0 || d.hour > 23 || d.minute < 0 || d.minute > 59:
+		return invalidSchedule(fmt.Sprintf("The time of %s is %d:%02d; it must be 0:00 to 23:59.",
+			function, d.hour, d.minute))
+	case d.zone == nil:
+		return invalidSchedule(fmt.Sprintf("The zone of %s is nil; pass time.UTC, or use "+
+			"time.LoadLocation.", function))
+	}
+	return d
 }
 
 func (d daily) Next(after time.Time) time.Time {
 	year, month, day := after.In(d.zone).Date()
 	for ; ; day++ {
 		reading := time.Date(year, month, day, d.hour, d.minute, 0, 0, time.UTC)
-		if at := d.resolve(reading); at.After(after) {
+		if at := d.resolve(reading); at.After(after) && !d.skips[reading.Weekday()] {
 			return at.In(d.zone)
 		}
 	}
@@ -84,8 +106,8 @@ func (d daily) offset(t time.Time) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// invalidSchedule holds the reason why the arguments of Every or Daily are invalid. Its Next does
-// not advance, so Repeat rejects it even if another schedule wraps it.
+// invalidSchedule holds the reason why the arguments of a schedule are invalid. Its Next does not
+// advance, so Repeat rejects it even if another schedule wraps it.
 type invalidSchedule string
 
 func (invalidSchedule) Next(after time.Time) time.Time { return after }

@@ -77,7 +77,7 @@ func jsonPush(stack string, values [][]byte, o PushOptions, job jobFields) call 
 func pushBody(values [][]byte, end End, job jobFields) []byte {
 	body := struct {
 		Values   []string `json:"values"`
-		End      End      `json:"end,omitempty"`
+		End      End      `json:"end,omitempty"` // hides the field of jobFields
 		Encoding string   `json:"encoding,omitempty"`
 		jobFields
 	}{Values: make([]string, len(values)), End: end, jobFields: job}
@@ -118,7 +118,8 @@ func (c *Client) CreateStack(ctx context.Context, stack string, o WriteOptions) 
 	return out, err
 }
 
-// DeleteStack deletes a stack and its items.
+// DeleteStack deletes a stack and its items. For a dead-letter stack, these include the delayed
+// dead letters of pending jobs: see Jobs.EnqueueWhen. To spare those, use Pop or CancelJob.
 func (c *Client) DeleteStack(ctx context.Context, stack string, o WriteOptions) (Meta, error) {
 	return c.write(ctx, call{method: http.MethodDelete, path: stackPath(stack)}, o, nil)
 }

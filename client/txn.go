@@ -250,7 +250,18 @@ func (r *Result) UnmarshalJSON(data []byte) error {
 
 // Txn executes a transaction. A condition that does not hold is not an error: see
 // TxnResult.Succeeded.
+//
+// A job function may acknowledge its own job in a step. Pass the job's context, so that the worker
+// sends no second ack. After Jobs.EnqueueOnAck or Jobs.Arrive, such a transaction is refused.
 func (c *Client) Txn(ctx context.Context, t Txn, o WriteOptions) (TxnResult, error) {
+	job := c.runningJob(ctx)
+	thenAcks := job.isAckedBy(t.Then)
+	elseAcks := job.isAckedBy(t.Else)
+	if thenAcks || elseAcks {
+		if err := job.checkOwnAck(); err != nil {
+			return TxnResult{}, err
+		}
+	}
 	body, err := json.Marshal(struct {
 		If   []Fields `json:"if,omitempty"`
 		Then []Fields `json:"then,omitempty"`
@@ -266,5 +277,8 @@ func (c *Client) Txn(ctx context.Context, t Txn, o WriteOptions) (TxnResult, err
 	var out TxnResult
 	meta, err := c.write(ctx, k, o, &out)
 	out.Meta = meta
+	if err == nil && (out.Succeeded && thenAcks || !out.Succeeded && elseAcks) {
+		job.staged.isAcked.Store(true)
+	}
 	return out, err
 }

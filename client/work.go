@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -55,7 +56,7 @@ type WorkOptions struct {
 	// keeps running still holds its lease, counts towards Concurrency, and is reported to OnError.
 	JobTimeout time.Duration
 	// UntilEmpty makes Work return when the stacks have no waiting, reserved or delayed item, and
-	// none is paused.
+	// none is paused. It does not wait for pending jobs: see Jobs.EnqueueWhen.
 	UntilEmpty bool
 	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
 	// when the running ones have finished.
@@ -80,6 +81,10 @@ type WorkOptions struct {
 	OnReady func()
 	// Worker labels the leases, as in ReserveOptions. The default is HOST:PID.
 	Worker string
+	// History, if it is set, records each delivery of a job with a unique name for this long, at most
+	// ten years: its times, its worker, and its result or error. See Jobs.History and Job.SetResult.
+	// The records count towards the quota.
+	History time.Duration
 }
 
 // Job is one delivery of an item to the job function of Work.
@@ -92,16 +97,20 @@ type Job struct {
 	Unique     string // see Reserved.Unique
 
 	keeper keeper
+	staged staging
 }
 
 // Expiry returns the earliest time at which the job's lease can expire, on the local monotonic
 // clock: one lease after the last confirmed renewal was sent.
 func (j *Job) Expiry() time.Time { return j.keeper.expiry() }
 
-// String names the job for a log, by its ID and its stack.
+// String names the job for a log, by its ID, its stack, and its unique name if it has one.
 func (j *Job) String() string {
-	if j.ID == 0 {
+	switch {
+	case j.ID == 0:
 		return fmt.Sprintf("job of stack %q", j.Stack)
+	case j.Unique != "":
+		return fmt.Sprintf("job %d of stack %q named %q", j.ID, j.Stack, j.Unique)
 	}
 	return fmt.Sprintf("job %d of stack %q", j.ID, j.Stack)
 }
@@ -154,6 +163,11 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 	case o.MaxBackoff < 0 || o.JobTimeout < 0 || o.DrainTimeout < 0 || o.StopTimeout < 0:
 		return nil, invalidOptions("MaxBackoff, JobTimeout, DrainTimeout and StopTimeout must not be " +
 			"negative.")
+	case o.History < 0 || o.History > maxDelay:
+		return nil, invalidOptions("History must be between zero and ten years.")
+	case o.History > 0 && slices.ContainsFunc(stacks, isTooLongForHistory):
+		return nil, invalidOptions(fmt.Sprintf("With History, the name of a stack may have at most %d "+
+			"bytes.", maxHistoryStackBytes))
 	}
 	return &worker{
 		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),

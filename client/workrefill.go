@@ -55,13 +55,13 @@ func (w *worker) planRefills(batch []jobResult) (refills [][]jobResult, others [
 	}
 	acks := make([]jobResult, 0, min(len(batch), w.fetchLimit.get(), maxRefills*size))
 	for _, r := range batch {
-		if r.outcome == jobDone && len(acks) < cap(acks) {
+		if r.fitsRefill() && len(acks) < cap(acks) {
 			acks = append(acks, r)
 		} else {
 			others = append(others, r)
 		}
 	}
-	return slices.Collect(slices.Chunk(acks, size)), others
+	return chunkResults(acks, size, maxSteps-1), others
 }
 
 // startRefills sends each refill in a goroutine of group. It returns a function that waits for the
@@ -170,7 +170,7 @@ func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedIt
 	k := w.refillCall(acks)
 	k.transfer = &transfer
 	send := func(ctx context.Context, o WriteOptions) error {
-		_, err := w.client.write(ctx, k, o, &reply)
+		err := w.writeBatch(ctx, k, o, &reply)
 		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
 			return nil // the reply began with status 200, so the acknowledgements were applied
 		}
@@ -189,8 +189,9 @@ func (w *worker) refillCall(acks []jobResult) call {
 	}{"reserve", o.body(0)}
 	reserve.Count = uint64(len(acks))
 	reserve.Stacks, reserve.NameEncoding = encodeStacks(w.stacks)
-	k := stepsCall(append(resultSteps(acks), reserve))
+	k := stepsCall(append(resultSteps(acks, 0), reserve))
 	k.headers = o.headers()
+	k.failsAtQuota = slices.ContainsFunc(acks, jobResult.hasCommit)
 	return k
 }
 

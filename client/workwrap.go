@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+	"slices"
+)
+
+// callFunction runs the job's function, inside Options.Wrap if that is set.
+func (w *worker) callFunction(ctx context.Context, j *Job) error {
+	ctx = context.WithValue(ctx, runningJobKey{w.client}, j)
+	if w.client.wrap == nil {
+		return w.do(ctx, j)
+	}
+	return w.client.wrap(ctx, j, func(ctx context.Context) error {
+		return j.staged.runOnce(func() error { return w.do(ctx, j) })
+	})
+}
+
+// runOnce runs the job's function for a wrapper. The wrapper may hide an error or a panic, run the
+// function again, or return while a run goes on in another goroutine. None of these may commit half
+// a run, or two runs. So runs take turns, and only the last one counts, if it has succeeded.
+func (s *staging) runOnce(run func() error) error {
+	s.runTurn.Lock()
+	defer s.runTurn.Unlock()
+	s.beginRun()
+	succeeded := false
+	defer func() { s.endRun(succeeded) }()
+	err := run()
+	succeeded = err == nil
+	return err
+}
+
+func (s *staging) beginRun() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.beforeRuns == nil {
+		s.commit.pushes = slices.Clip(s.commit.pushes) // each run appends to a copy
+		s.beforeRuns = new(s.commit)
+	}
+	s.commit = *s.beforeRuns
+	s.isRunOpen = true
+}
+
+func (s *staging) endRun(succeeded bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !succeeded {
+		s.commit = *s.beforeRuns
+	}
+	s.isRunOpen = false
+}
