@@ -43,8 +43,8 @@ const insertWithOptions = `
 // relay's lease and the outage.
 //
 // Enqueue returns [client.ErrNotApplied], and leaves the transaction untouched, if
-// [client.Jobs.Encode] refuses the job, if the options are invalid or have WriteOptions or a Group,
-// or if a name has a NUL or is not UTF-8. Any other error wraps the error of exec; roll the
+// [client.Jobs.Encode] refuses the job, if the options are invalid or have WriteOptions, First or a
+// Group, or if a name has a NUL or is not UTF-8. Any other error wraps the error of exec; roll the
 // transaction back then.
 func Enqueue[T, R any](ctx context.Context, exec func(context.Context, string, ...any) (R, error),
 	q *client.Jobs[T], job T, o client.EnqueueOptions,
@@ -103,6 +103,9 @@ func check(stack string, o client.EnqueueOptions) error {
 	case o.Group != "" || o.GroupConcurrency != 0:
 		return invalid("Group and GroupConcurrency must be zero, because relays keep no order. " +
 			"Enqueue a job with a group through client.Jobs.Enqueue.")
+	case o.First:
+		return invalid("First must be false, because the outbox does not store it. " +
+			"Enqueue an urgent job through client.Jobs.Enqueue, or into a queue of its own.")
 	case o.Delay > 0 && !o.At.IsZero():
 		return invalid("Delay and At are both set; set only one.")
 	case o.Delay > maxDuration:

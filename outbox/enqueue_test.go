@@ -52,6 +52,7 @@ func TestEnqueueRefusesMistakesBeforeTheTransaction(t *testing.T) {
 		{"q", 1, options{Delay: tenYears + 1}, "Delay must"},
 		{"q", 1, options{At: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)}, "At must"},
 		{"q", 1, options{At: time.Time{}.Add(-1)}, "At must"},
+		{"q", 1, options{First: true}, "does not store it"},
 		{"q", 1, options{Group: "a"}, "relays keep no order"},
 		{"q", 1, options{GroupConcurrency: 1}, "relays keep no order"},
 		{"q", 1, options{Keep: 1}, "Keep requires"},
