@@ -201,8 +201,8 @@ new-seeds: ## today's seeds, for SIM_TIME=40m; SIM_ENGINE=etcd
 	@echo "To repeat a failure, check out $$(git rev-parse HEAD), and run the command that follows it."
 	$(GO) run ./cmd/drystone sim --engine $(SIM_ENGINE) --seed $(FIRST_SEED) --for $(SIM_TIME) --no-shrink
 
-client-seeds: ## the models of single calls, Work and Lock, on SEEDS=1000 of today's seeds
-	$(GO) test -count=1 -timeout $(TEST_TIMEOUT) ./client -run 'Test(Call|Work|Lock)Model' \
+client-seeds: ## the models of single calls, Work, Lock and Watch, on SEEDS=1000 of today's seeds
+	$(GO) test -count=1 -timeout $(TEST_TIMEOUT) ./client -run 'Test(Call|Work|Lock|Watch)Model' \
 	  -model.seed $(FIRST_SEED) -model.seeds $(SEEDS)
 
 reach: # simulated clusters, up to SEEDS=1000, until every kind of fault and state has occurred

@@ -37,6 +37,10 @@ type LockOptions struct {
 	OnError func(error)
 	// OnWait, if not nil, is called once if the lock has another holder and the wait begins.
 	OnWait func()
+	// Label describes the holder to others, for example by its address: see Client.Holder and
+	// Client.WatchHolder. It is stored in the lock's key, so it ends with the lock. It has at most
+	// MaxLabelBytes of printable UTF-8, without double quotes or backslashes, and need not be unique.
+	Label string
 }
 
 // Lock is a held lock, which is renewed until Unlock. It is safe for concurrent use.
@@ -66,6 +70,10 @@ type Lock struct {
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	if o.TTL = cmp.Or(o.TTL, DefaultLockTTL); o.TTL < MinTTL {
 		return nil, invalidOptions(fmt.Sprintf("TTL must be at least %v.", MinTTL))
+	}
+	if !isLabel(o.Label) {
+		return nil, invalidOptions(fmt.Sprintf("The lock's label must be at most %d bytes of "+
+			"printable UTF-8, without double quotes or backslashes.", MaxLabelBytes))
 	}
 	if o.OnError == nil {
 		o.OnError = c.lockLogger(ctx, name)
@@ -118,7 +126,7 @@ const lastTryTimeout = 2 * time.Second
 // tryLock creates the key, or returns ErrRevisionMismatch.
 func (c *Client) tryLock(ctx context.Context, name string, o *LockOptions) (*Lock, error) {
 	host, _ := os.Hostname() // only for a person who looks for the holder
-	l := &Lock{client: c, name: name, Value: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), NewKey())}
+	l := &Lock{client: c, name: name, Value: newLockValue(host, o.Label)}
 	renewal := Fields{"do": "put", "key": name, "value": l.Value, "ttl": o.TTL}
 	l.keeper = keeper{
 		ttl: o.TTL, lost: ErrLockLost, sent: continuousNow(),

@@ -116,7 +116,7 @@ func streamsFrom(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func TestProxyRemovesHeadersOfWatch(t *testing.T) {
-	for o, want := range map[WatchOptions][]string{
+	for o, want := range map[*WatchOptions][]string{
 		{After: "11"}:   {"12.1", "12.2", "12", "13", "14"},
 		{After: "12.1"}: {"12.2", "12", "13", "14"},
 		{After: "r12"}:  {"13", "14"},
@@ -126,7 +126,7 @@ func TestProxyRemovesHeadersOfWatch(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var ids []string
-			for e, err := range newClient(t, soon, newNode(t, streamsFrom).URL).Watch(ctx, o) {
+			for e, err := range newClient(t, soon, newNode(t, streamsFrom).URL).Watch(ctx, *o) {
 				ids = append(ids, e.ID)
 				if err != nil || e.ID == "14" {
 					break

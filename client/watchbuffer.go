@@ -40,7 +40,7 @@ func (w *watch) followInBackground(ctx context.Context) *watchBuffer {
 		b.close()
 		return b
 	}
-	stream := watch{client: w.client, prefix: w.prefix, last: w.last}
+	stream := watch{client: w.client, options: w.options, last: w.last}
 	stream.yield = func(e Event, _ error) bool { return b.add(e) }
 	b.receiver.Go(func() {
 		defer b.close()

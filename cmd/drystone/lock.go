@@ -60,7 +60,8 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
        0 and left processes that had to be stopped
   126  the command cannot be started; 127 if it does not exist`,
 		Example: `  drystone lock migrate -- ./migrate.sh
-  drystone lock migrate --wait 0 -- ./migrate.sh`,
+  drystone lock migrate --wait 0 -- ./migrate.sh
+  drystone lock leader --label 10.0.0.7:8080 -- ./serve.sh`,
 		Args: namesAndCommand(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := cmp.Or(checkTTL("ttl", o.TTL), checkNotNegative(c, "wait", "grace")); err != nil {
@@ -129,6 +130,8 @@ The exit status is the command's, or 128 plus the signal that killed it, or:
 		"time until the lock of a crashed holder expires; renewed while the command runs")
 	c.Flags().DurationVar(&o.Wait, "wait", 0,
 		"give up after this time; 0 gives up at once (default no limit)")
+	c.Flags().StringVar(&o.Label, "label", "",
+		"describe the holder to other clients, for example by its address (at most 80 bytes)")
 	addGraceFlag(c, &grace)
 	return c
 }

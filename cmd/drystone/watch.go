@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,20 +17,38 @@ var afterForm = regexp.MustCompile(`^(r[0-9]+|[0-9]+(\.[1-9][0-9]*)?)$`)
 func newKVWatch(g *cli.Globals) *cobra.Command {
 	var o client.WatchOptions
 	c := &cobra.Command{
-		Use:   "watch",
+		Use:   "watch [KEY]",
 		Short: "Print changes to keys as they happen",
 		Long: `Print changes to keys as they happen, until Ctrl-C. Each line has the event (put,
 delete or expire), the key, and for a put the new value, separated by tabs.
 With --json each event also has an ID, which --after accepts to resume a watch.
 
+KEY selects exactly one key, which need not exist yet. --prefix selects all
+keys that begin with a string. Without either, all keys are watched.
+
 With --list, every existing key is first printed as a put, and no change is
 missed between the list and the watch. The end of the list is marked by a line
 on standard error, or with --json by the event "listed".`,
-		Example: `  drystone kv watch --prefix config/
+		Example: `  drystone kv watch config/app
   drystone kv watch --prefix config/ --list
   drystone --json kv watch --after 17`,
-		Args: cli.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+		Args: func(c *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 0:
+				return nil
+			case args[0] == "": // an unset variable must not select all keys
+				return cli.Usagef("KEY is empty; leave it out to watch all keys")
+			case strings.HasSuffix(args[0], "/"): // a watch of that one key would probably stay silent
+				return cli.Usagef("%q looks like a prefix, but KEY selects one key; use --prefix", args[0])
+			case c.Flags().Changed("prefix"):
+				return cli.Usagef("KEY and --prefix cannot be used together")
+			}
+			return cli.ExactArgs("KEY")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				o.Key = args[0]
+			}
 			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
 				return cli.Usagef("invalid --after %q: must be an event ID or a revision, such as 17 "+
 					"or r17", o.After)

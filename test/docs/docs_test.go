@@ -31,7 +31,8 @@ const root = "../.."
 func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{"docs/reference/http.md", "docs/operate/lost-nodes.md",
-		"docs/operate/backup.md", "docs/operate/tokens.md", "docs/reference/export.md"} {
+		"docs/operate/backup.md", "docs/operate/tokens.md", "docs/reference/export.md",
+		"docs/guides/configuration.md"} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			followPages(t, page)
