@@ -8,7 +8,8 @@
 //   - Delay a job: [Jobs.Enqueue]
 //   - Enqueue many jobs at once: [Jobs.EnqueueMany]
 //   - Look up or cancel a unique job: [Jobs.Get], [Jobs.Cancel]
-//   - Run a periodic job: [Client.Repeat], [Every], [Daily]
+//   - Run a periodic job: [Client.Repeat], [Every], [Daily], [Weekly]
+//   - Chain jobs, wait for several, and read their results: [Jobs.EnqueueWhen]
 //   - Choose the time of a retry, or give up: [RetryAfter], [GiveUp]
 //   - Wait out another service's rate limit: [Jobs.Work] (RateLimit)
 //   - Stop a worker gracefully: [Jobs.Work] (GracefulStop)
@@ -52,6 +53,11 @@
 //
 // With [EnqueueOptions.Group], customers or accounts take turns, and each can have a limit or a
 // strict order. [Client.ListGroups] finds a group's backlog, and [Client.CancelGroup] deletes it.
+//
+// In a pipeline, [Jobs.EnqueueOnAck] adds the next job with the acknowledgement of the running one,
+// and so exactly once. [Jobs.EnqueueWhen] adds a pending job, which waits until other jobs have
+// delivered its parts with [Jobs.Arrive]. [Jobs.History] shows what a job waits for, and what its
+// runs have returned. [Options.Wrap] traces or times every job.
 //
 // The worker holds a lease on each job, and renews it while the function runs. If the program
 // crashes, the lease expires and the job returns to its queue, so a job can run more than once.

@@ -205,10 +205,10 @@ type arrival struct {
 // Like EnqueueOnAck, it sends no request, and takes effect with the acknowledgement of job. The
 // transaction that delivers the last part also enqueues the pending job.
 //
-// Any job may bring a part, but only one. If nothing waits for the part, as after its first arrival,
-// job is acknowledged all the same, and the worker reports that to WorkOptions.OnError. The record
-// of job lasts until twice the pending job's Keep has passed, even if WorkOptions.History is
-// shorter, so that the pending job can read its result.
+// Any job may bring a part, but only one. If nothing waits for the part, as after its first
+// arrival, job is acknowledged all the same, and the worker reports that to WorkOptions.OnError.
+// The record of job lasts until twice the pending job's Keep has passed, even if
+// WorkOptions.History is shorter, so that the pending job can read its result.
 //
 // Its errors, and the refusals of the cluster, are like those of EnqueueOnAck.
 func (q *Jobs[T]) Arrive(job *Job, unique, part string) error {

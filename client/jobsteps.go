@@ -67,9 +67,8 @@ type staging struct {
 	isSealed bool // the job's function has returned
 
 	// These fields are for Options.Wrap, which may run the job's function any number of times.
-	runTurn    sync.Mutex // held during a run
-	beforeRuns *commit    // what the wrapper had staged before the first run; nil until then
-	isRunOpen  bool       // a run has begun, and has not succeeded
+	beforeRuns *commit // what the wrapper had staged before the first run; nil until then
+	isRunOpen  bool    // a run has begun, and has not succeeded
 }
 
 // stage edits the commit of a running job. It wraps any error in GiveUp.

@@ -1,6 +1,10 @@
 package client_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 	_ "time/tzdata" // for a machine without zone files
@@ -94,5 +98,38 @@ func TestDailyInTheLastMinute(t *testing.T) {
 	want := time.Date(2000, 1, 1, 23, 59, 0, 0, time.UTC)
 	if got := client.Daily(23, 59, time.UTC).Next(bubbleStart); !got.Equal(want) {
 		t.Errorf("the first time is %v, want %v", got, want)
+	}
+}
+
+func TestWeeklyUsesTheDaysOfItsZone(t *testing.T) {
+	zone := time.FixedZone("east", 13*3600) // its Monday begins on Sunday in UTC
+	s := client.Weekly(2, 30, zone, time.Monday, time.Friday)
+	var got []string
+	for at := time.Date(2027, 3, 24, 0, 0, 0, 0, time.UTC); len(got) < 3; {
+		at = s.Next(at.UTC())
+		got = append(got, at.Format("Mon 02 15:04"))
+	}
+	if fmt.Sprint(got) != "[Fri 26 02:30 Mon 29 02:30 Fri 02 02:30]" {
+		t.Error(got)
+	}
+}
+
+func TestWeeklyRefusesInvalidArguments(t *testing.T) {
+	c, err := client.New(client.Options{})
+	must(err)
+	defer c.Close()
+	do := func(context.Context, time.Time, *client.Job) error { return nil }
+	for _, s := range []client.Schedule{
+		client.Weekly(9, 0, time.UTC), client.Weekly(9, 0, time.UTC, 7), client.Weekly(9, 0, time.UTC, -1),
+		client.Weekly(24, 0, time.UTC, time.Sunday), client.Weekly(9, 0, nil, time.Saturday),
+	} {
+		err := c.Repeat(t.Context(), "reports", s, do, client.WorkOptions{})
+		if !errors.Is(err, client.ErrNotApplied) || !strings.Contains(err.Error(), "Weekly") {
+			t.Errorf("%v: %v", s, err)
+		}
+	}
+	weekend := client.Weekly(9, 0, time.UTC, time.Saturday, time.Sunday)
+	if next := weekend.Next(time.Date(2027, 1, 8, 0, 0, 0, 0, time.UTC)); next.Day() != 9 {
+		t.Error(next)
 	}
 }

@@ -19,7 +19,8 @@ const (
 	// replace each other.
 	maxRecordedFailures = DefaultMaxDeliveries
 	// maxHistoryStackBytes leaves space for every unique name and lease in the key of a record.
-	maxHistoryStackBytes = maxNameBytes - len(".runs/@") - MaxUniqueBytes - len("18446744073709551615")
+	maxHistoryStackBytes = maxNameBytes - len(".runs/@") - MaxUniqueBytes - maxLeaseDigits
+	maxLeaseDigits       = 20
 	// minRecordBytes is the size from which the store regards a value as long. At the quota, long
 	// values may use only half of the small reserve, so the records of failures cannot crowd out locks.
 	minRecordBytes = 129

@@ -11,23 +11,20 @@ func (w *worker) callFunction(ctx context.Context, j *Job) error {
 	if w.client.wrap == nil {
 		return w.do(ctx, j)
 	}
+	// The wrapper may hide an error or a panic, run the function again, or return while a run goes on
+	// in another goroutine. None of these may commit half a run, or two runs. So runs take turns, and
+	// only the last one counts, if it has succeeded.
+	turn := make(chan struct{}, 1)
 	return w.client.wrap(ctx, j, func(ctx context.Context) error {
-		return j.staged.runOnce(func() error { return w.do(ctx, j) })
+		turn <- struct{}{}
+		defer func() { <-turn }()
+		j.staged.beginRun()
+		succeeded := false
+		defer func() { j.staged.endRun(succeeded) }()
+		err := w.do(ctx, j)
+		succeeded = err == nil
+		return err
 	})
-}
-
-// runOnce runs the job's function for a wrapper. The wrapper may hide an error or a panic, run the
-// function again, or return while a run goes on in another goroutine. None of these may commit half
-// a run, or two runs. So runs take turns, and only the last one counts, if it has succeeded.
-func (s *staging) runOnce(run func() error) error {
-	s.runTurn.Lock()
-	defer s.runTurn.Unlock()
-	s.beginRun()
-	succeeded := false
-	defer func() { s.endRun(succeeded) }()
-	err := run()
-	succeeded = err == nil
-	return err
 }
 
 func (s *staging) beginRun() {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"unicode/utf8"
 
@@ -12,7 +14,8 @@ import (
 )
 
 func newJobCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var withHistory bool
+	c := &cobra.Command{
 		Use:   "job STACK NAME",
 		Short: "Print the state of a unique job",
 		Long: `Print the job that was pushed with --unique NAME. The line has the job ID, the
@@ -20,38 +23,65 @@ state, the number of deliveries, and the last error, separated by tabs.
 
 The state is reserved, waiting, delayed or dead. While --keep holds the name, it
 may also be done, or removed if the job has left in another way, such as a pop.
+A job that waits for the parts of a pipeline is pending, and has the ID 0.
 
-The exit status is 4 if there is no such job. Without --keep, a finished job
-leaves no trace.`,
-		Example: "  drystone job mails receipt-17",
-		Args:    cli.NounArgs("STACK", "NAME"),
+--history adds a line "missing" for each part that has not arrived, and a line
+"run" for each recorded delivery, oldest first. A run has its start, duration,
+delivery and worker, and then "done" and its result, or "failed" and its error.
+
+The exit status is 4 if there is no such job. A finished job leaves no trace
+unless it has --keep, or its worker has --history.`,
+		Example: `  drystone job mails receipt-17
+  drystone job mails receipt-17 --history`,
+		Args: cli.NounArgs("STACK", "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := checkUniqueName("NAME", args[1]); err != nil {
 				return err
 			}
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				j, err := cl.GetJob(ctx, args[0], args[1], client.ReadOptions{})
+				h, err := findJob(ctx, cl, args[0], args[1], withHistory)
 				if err != nil {
 					return err
 				}
-				return printJob(c, g.JSON, j)
+				return printJob(c, g.JSON, h)
 			})
 		},
 	}
+	c.Flags().BoolVar(&withHistory, "history", false, "also print the missing parts and the runs")
+	return c
 }
 
-func printJob(c *cobra.Command, asJSON bool, j client.JobStatus) error {
+// findJob returns the status of a job, and its missing parts and runs if withHistory is set.
+func findJob(ctx context.Context, cl *client.Client, stack, name string, withHistory bool) (
+	client.History, error,
+) {
+	jobs := client.NewJobs[any](cl, stack)
+	if withHistory {
+		return jobs.History(ctx, name)
+	}
+	// Get misses a pending job, and finds an old dead letter of that name in its place.
+	status, err := jobs.Get(ctx, name)
+	if errors.Is(err, client.ErrNoSuchJob) || status.State == client.JobDead {
+		h, err := jobs.History(ctx, name)
+		return client.History{JobStatus: h.JobStatus}, err
+	}
+	return client.History{JobStatus: status}, err
+}
+
+func printJob(c *cobra.Command, asJSON bool, j client.History) error {
 	if !asJSON {
 		_, err := fmt.Fprintf(c.OutOrStdout(), "%d\t%s\t%d\t%s\n", j.Job, j.State, j.Deliveries,
 			errorCell(c, j.Error))
-		return err
+		return cmp.Or(err, printHistory(c, &j))
 	}
 	return cli.PrintJSON(c.OutOrStdout(), struct {
 		Job        uint64          `json:"job"`
 		State      client.JobState `json:"state"`
 		Deliveries uint64          `json:"deliveries"`
 		Error      string          `json:"error"`
-	}{j.Job, j.State, j.Deliveries, j.Error})
+		Missing    []string        `json:"missing,omitempty"`
+		Runs       []client.Run    `json:"runs,omitempty"`
+	}{j.Job, j.State, j.Deliveries, j.Error, j.Missing, j.Runs})
 }
 
 // checkUniqueName validates the name of a unique job. source names the flag or argument that gave

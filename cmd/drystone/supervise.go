@@ -101,6 +101,7 @@ type logLine struct {
 	Message    string `json:"message"`
 	Stack      string `json:"stack,omitempty"`
 	Job        uint64 `json:"job,omitempty"`
+	Unique     string `json:"unique,omitempty"`
 	Lease      uint64 `json:"lease,omitempty"`
 	Deliveries uint64 `json:"deliveries,omitempty"`
 	Dead       bool   `json:"dead,omitempty"`
@@ -127,6 +128,7 @@ func errorLine(err error) logLine {
 	if e, ok := errors.AsType[*client.JobError](err); ok {
 		l.Stack, l.Lease, l.Deliveries, l.Dead = e.Job.Stack, e.Job.Lease, e.Job.Deliveries, e.Dead
 		l.Job = e.Job.ID
+		l.Unique = e.Job.Unique
 	}
 	return l
 }

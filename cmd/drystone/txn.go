@@ -196,7 +196,7 @@ func (s txnStep) print(c *cobra.Command, reply json.RawMessage) error {
 	case s.Do == "cancel" && s.Group != "":
 		lines = [][]byte{fmt.Append(nil, r.Removed)}
 	case r.State != "":
-		return printJob(c, false, client.JobStatus{
+		return printJob(c, false, client.History{
 			Job: r.Job, State: r.State, Deliveries: r.Deliveries, Error: r.Error,
 		})
 	case len(r.IDs) > 0:

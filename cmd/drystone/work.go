@@ -127,6 +127,8 @@ then pass --endpoints to "drystone ack".`,
 	f.DurationVar(&o.DrainTimeout, "drain-timeout", 0,
 		"stop the running commands this long after SIGTERM or Ctrl-C (default no limit)")
 	f.StringVar(&o.Worker, "worker", "", "show this `LABEL` with the running jobs (default HOST:PID)")
+	f.DurationVar(&o.History, "history", 0,
+		`keep a record of each run of a unique job for this time, for "drystone job --history"`)
 	addGraceFlag(c, &r.grace)
 	f.BoolVar(&r.recordStderr, "record-stderr", false,
 		"add the end of the command's standard error to a failed job's error")
@@ -171,7 +173,8 @@ func checkWorkFlags(c *cobra.Command, o *client.WorkOptions, deadStatuses []int)
 		return cli.Usagef("invalid --max-backoff %v: must be greater than 0", o.MaxBackoff)
 	}
 	return cmp.Or(checkTTL("lease", o.Lease),
-		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout", "drain-timeout", "grace"))
+		checkNotNegative(c, "backoff", "max-deliveries", "job-timeout", "drain-timeout", "grace",
+			"history"))
 }
 
 // maxJobs returns how many jobs can run at once within the limit on open files, so that enough file

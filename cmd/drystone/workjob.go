@@ -47,7 +47,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	subject := fmt.Sprintf("%v (lease %d)", j, j.Lease)
 	log := func(message string) {
 		r.log(logLine{
-			Message: message, Stack: j.Stack, Job: j.ID, Lease: j.Lease, Deliveries: j.Deliveries,
+			Message: message, Stack: j.Stack, Job: j.ID, Unique: j.Unique, Lease: j.Lease,
+			Deliveries: j.Deliveries,
 		})
 	}
 	lease := fmt.Sprint("DRYSTONE_JOB_LEASE=", j.Lease)

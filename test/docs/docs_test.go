@@ -48,7 +48,8 @@ func TestPagesOnOneCluster(t *testing.T) {
 	t.Parallel()
 	followPages(t, "README.md", "docs/start/tutorial.md", "docs/guides/once.md",
 		"docs/operate/tokens.md", "docs/operate/backup.md", "docs/guides/queue.md",
-		"docs/start/client.md", "docs/guides/redis.md", "docs/guides/faults.md", "docs/guides/lock.md")
+		"docs/start/client.md", "docs/guides/pipelines.md", "docs/guides/redis.md",
+		"docs/guides/faults.md", "docs/guides/lock.md")
 }
 
 // TestPagesOfAService follows the pages that build one service, step by step.

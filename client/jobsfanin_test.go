@@ -1,0 +1,240 @@
+package client_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/drystone-store/drystone/client"
+)
+
+func TestFanInsOfTwo(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		r.loseReplies()
+		mail := r.queue("mail")
+		for _, name := range pipeNames(200) {
+			r.when(mail, name, "a", "b")
+		}
+		var all sync.WaitGroup
+		for _, part := range []string{"a", "b"} {
+			r.fill(r.queue(part), pipeNames(200)...)
+			all.Go(func() {
+				o := client.WorkOptions{Concurrency: 4}
+				r.drain(r.queue(part), o, func(v string, j *client.Job) error {
+					time.Sleep(20 * time.Millisecond)
+					return mail.Arrive(j, v, part)
+				})
+			})
+		}
+		all.Wait()
+		r.expectSize("mail", 200)
+		if !r.when(mail, "7", "a", "b").Duplicate || r.reported("ignored") > 0 {
+			r.Error("a completed fan-in began again, or a part was ignored", r.reports)
+		}
+		r.skip(15 * pipeDay)
+		time.Sleep(time.Minute)
+		r.expectSize("mail.dead", 0)
+		r.expectNoKeys()
+	})
+}
+
+func TestFanInOfTenThousand(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		r.loseReplies()
+		rows, sum := r.queue("rows"), r.queue("sum")
+		parts := pipeNames(10_000)
+		r.when(sum, "all", parts...)
+		// Some parts arrive twice, which must not make up for the one that is held back.
+		_, err := rows.EnqueueMany(r.Context(), slices.Concat(parts[1:], parts[1:20]), nil)
+		r.check(err)
+		arrive := func(v string, j *client.Job) error { return sum.Arrive(j, "all", v) }
+		var all sync.WaitGroup
+		for range 3 {
+			all.Go(func() { r.drain(rows, client.WorkOptions{Concurrency: 100}, arrive) })
+		}
+		all.Wait()
+		r.expectHistory(sum, "all", "pending [0] 0")
+		if r.expectSize("sum", 0); r.reported("ignored") != 19 {
+			r.Error(r.reports)
+		}
+		r.fill(rows, "0")
+		r.drain(rows, client.WorkOptions{}, arrive)
+		r.expectHistory(sum, "all", "waiting [] 0")
+		r.expectSize("sum", 1)
+	})
+}
+
+func TestFanInLateMembers(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		ctx, mail, members := r.Context(), r.queue("mail"), r.queue("members")
+		orders := []string{"requeued", "replaced", "late", "abandoned"}
+		for _, name := range orders {
+			r.when(mail, name, "a", "b")
+			r.fill(members, name+" a", name+" b")
+		}
+		isBroken := true
+		work := func() {
+			r.drain(members, client.WorkOptions{History: time.Hour}, func(v string, j *client.Job) error {
+				name, part, _ := strings.Cut(v, " ")
+				if isBroken && part == "b" {
+					return client.GiveUp(errors.New("out of stock"))
+				}
+				return errors.Join(j.SetResult(v), mail.Arrive(j, name, part))
+			})
+		}
+		id := func(q pipeJobs, name string) uint64 {
+			status, err := q.Get(ctx, name)
+			r.check(err)
+			return status.Job
+		}
+		requeue := func(q pipeJobs, name string) {
+			_, err := r.c.RequeueJob(ctx, q.Stack(), id(q, name), client.WriteOptions{})
+			r.check(err)
+		}
+		work()
+		isBroken = false
+		r.skip(3 * pipeDay)
+		r.expectHistory(mail, "requeued", "pending [b] 0")
+		requeue(members, "requeued b")
+		_, err := r.c.CancelJob(ctx, "members", id(members, "replaced b"), client.WriteOptions{})
+		r.check(err)
+		r.fill(members, "replaced b")
+		if abandoned, err := mail.Abandon(ctx, "abandoned"); !abandoned {
+			r.Fatal(err)
+		}
+		requeue(members, "abandoned b")
+		work()
+		r.expectSize("mail", 2)
+		var result string
+		if err := members.Result(ctx, "requeued a", &result); result != "requeued a" {
+			r.Error("the sibling's result has not outlasted History:", err)
+		}
+
+		r.skip(5 * pipeDay)
+		time.Sleep(time.Minute)
+		r.expectSize("mail.dead", 1)
+		r.expectHistory(mail, "late", "dead [b] 0")
+		requeue(members, "late b")
+		work()
+		if r.expectSize("mail", 2); r.reported("ignored") != 2 {
+			r.Error(r.reports)
+		}
+		requeue(mail, "late")
+		r.expectSize("mail", 3)
+		r.skip(15 * pipeDay)
+		r.expectNoKeys()
+	})
+}
+
+func TestFanInSurvivesDeletionOfDeadStack(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		r.when(mail, "7", "a")
+		_, err := r.c.DeleteStack(r.Context(), "mail.dead", client.WriteOptions{})
+		r.check(err)
+		r.fill(members, "a")
+		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, "7", v)
+		})
+		r.expectSize("mail", 1)
+	})
+}
+
+func TestFanInGroupAndDelay(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		for _, name := range []string{"whole", "short", "short too"} {
+			_, err := mail.EnqueueWhen(r.Context(), []string{"a"}, name, client.EnqueueOptions{
+				Unique: name, Keep: pipeDay, Delay: time.Hour, Group: "acme", GroupConcurrency: 1,
+			})
+			r.check(err)
+		}
+		r.fill(members, "whole")
+		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, v, "a")
+		})
+		r.expectHistory(mail, "whole", "delayed [] 0")
+		requeued, err := r.c.RequeueAll(r.Context(), "mail", client.RequeueOptions{})
+		if err != nil || requeued.Moved > 0 {
+			r.Fatal("a requeue has moved an alarm:", err)
+		}
+		r.skip(pipeDay)
+		time.Sleep(time.Minute)
+		r.expectSize("mail.dead", 2)
+	})
+}
+
+func TestFanInAtTheQuota(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		rows, sum := r.queue("rows"), r.queue("sum")
+		r.when(sum, "all", pipeNames(50)...)
+		r.fill(rows, pipeNames(50)...)
+		r.reachQuota()
+		arrive := func(v string, j *client.Job) error {
+			return errors.Join(j.SetResult(strings.Repeat("x", 8<<10)), sum.Arrive(j, "all", v))
+		}
+		// A worker that waits for space still stops.
+		stop := make(chan struct{})
+		time.AfterFunc(time.Minute, func() { close(stop) })
+		r.drain(rows, client.WorkOptions{Concurrency: 4, History: time.Hour, Drain: stop}, arrive)
+		if r.expectSize("sum", 0); r.reported("until there is space") == 0 {
+			r.Error(r.reports)
+		}
+		_, err := r.c.Delete(r.Context(), "ballast", client.DeleteOptions{})
+		r.check(err)
+		r.drain(rows, client.WorkOptions{Concurrency: 4, History: time.Hour}, arrive)
+		r.expectSize("sum", 1)
+		for _, name := range pipeNames(50) {
+			r.expectHistory(rows, name, "done [] 1")
+		}
+	})
+}
+
+func TestFanInBesideOldDeadLetter(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		name := strings.Repeat("ä", client.MaxUniqueBytes/2)
+		for dead := range 3 {
+			r.when(mail, name, "a")
+			r.expectHistory(mail, name, "pending [a] 0")
+			r.skip(8 * pipeDay)
+			r.expectSize("mail.dead", dead+1)
+			r.expectHistory(mail, name, "dead [a] 0")
+			r.skip(8 * pipeDay)
+		}
+		r.when(mail, name, "a")
+		r.fill(members, "a")
+		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, name, v)
+		})
+		r.skip(15 * pipeDay)
+		r.expectSize("mail", 1)
+		r.expectSize("mail.dead", 3)
+	})
+}
+
+func TestFanInWithForeignHead(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		r.when(mail, "redirected", "a")
+		head, err := r.c.Get(r.Context(), "mail.when/redirected", client.ReadOptions{})
+		r.check(err)
+		for name, value := range map[string]string{
+			"text": "text", "empty": "{}",
+			"redirected": strings.Replace(string(head.Value), `"push":{`, `"push":{"stack":"other",`, 1),
+		} {
+			_, err := r.c.Put(r.Context(), "mail.when/"+name, []byte(value), client.PutOptions{TTL: pipeDay})
+			r.check(err)
+			r.fill(members, name)
+		}
+		r.drain(members, client.WorkOptions{Concurrency: 3}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, v, "a")
+		})
+		r.expectSize("members.dead", 2)
+		r.expectSize("mail", 1)
+		r.expectSize("other", 0)
+	})
+}
