@@ -40,7 +40,7 @@ func Jobs(
 	}
 	workers.Go(func() {
 		stop(work(ctx, func(job []byte) {
-			producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // a job holds its producer's number
+			producer := producerOf(job)
 			select {
 			case handled[producer] <- struct{}{}:
 			default:
@@ -49,4 +49,10 @@ func Jobs(
 		}))
 	})
 	return InTurns(ctx, calls), Each(ctx, calls, warmUpJobs*producers)
+}
+
+// producerOf returns the number of the producer that has pushed a job of Jobs.
+func producerOf(job []byte) int {
+	producer, _ := strconv.Atoi(string(bytes.TrimSpace(job))) // the job is that number, padded
+	return producer
 }

@@ -110,7 +110,11 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 		if t.region != nil {
 			return newArrivals(workload).openJobs(ctx, t, s.openQueue, name)
 		}
-		if err := s.startWorker(ctx, name); err != nil {
+		start := s.startWorker
+		if isPipelines(workload) {
+			start = s.startPipelineWorker
+		}
+		if err := start(ctx, name); err != nil {
 			return nil, err
 		}
 		_, producers := splitWorkload(workload)
@@ -128,6 +132,11 @@ func (s *drystoneServer) openQueue(ctx context.Context, name string, slots int) 
 
 // startWorker starts the worker program for a queue, in the leader's zone if there are zones.
 func (c *cluster) startWorker(ctx context.Context, queue string) error {
+	return c.startWorkerProgram(ctx, c.nodeProgram, worker.Mode, queue)
+}
+
+// startWorkerProgram is like startWorker, for any binary and mode with the arguments of worker.Mode.
+func (c *cluster) startWorkerProgram(ctx context.Context, binary, mode, queue string) error {
 	leader := c.nodes[0]
 	place := starter
 	if c.region != nil {
@@ -143,7 +152,7 @@ func (c *cluster) startWorker(ctx context.Context, queue string) error {
 	}
 	c.worker = &node{
 		Node: program, control: control,
-		command: []string{c.nodeProgram, worker.Mode, control, leader.HTTP, queue},
+		command: []string{binary, mode, control, leader.HTTP, queue},
 	}
 	if err := c.worker.start(); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/bench/library"
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/bench/pipelines"
 	"github.com/drystone-store/drystone/internal/command"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/replica"
@@ -24,9 +25,10 @@ import (
 // The address for RPCs and drystone's arguments follow.
 const storeMode = "store-node"
 
-// runIfNode runs a node of the store, and does not return, if this process was started with
-// storeMode. Otherwise it does nothing.
+// runIfNode runs a node of the store or a worker, and does not return, if this process was started
+// with storeMode or pipelines.Mode. Otherwise it does nothing.
 func runIfNode() {
+	pipelines.RunIfWorker(os.Args[1:])
 	if len(os.Args) < 4 || os.Args[1] != storeMode {
 		return
 	}
@@ -98,8 +100,13 @@ func (n *node) prepareCallers(ctx context.Context, workload string) (load.Turn, 
 // prepareTurns prepares a load in the node's process. It returns a load.Turn that runs the load
 // there by RPC.
 func (n *node) prepareTurns(ctx context.Context, workload any) (load.Turn, error) {
+	return n.turns(ctx), n.call(ctx, "Prepare", workload, nil)
+}
+
+// turns returns a load.Turn that runs the load that is prepared in the node's process.
+func (n *node) turns(ctx context.Context) load.Turn {
 	return func(d time.Duration) (sample load.Sample, err error) {
 		err = n.call(ctx, "Turn", d, &sample)
 		return sample, err
-	}, n.call(ctx, "Prepare", workload, nil)
+	}
 }

@@ -35,7 +35,8 @@ func TestRound(t *testing.T) {
 		rounds: 1, duration: 50 * time.Millisecond, shortestTurn: time.Second, progress: t.Output(),
 		dataDir: dir, profileDir: dir, resultsPath: filepath.Join(dir, "results.json"),
 	}
-	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64,drain/10/5ms")
+	p, err := selectRows("push/64,client,failover,log/64,ordered,floor/64,jobs/nats/64,drain/10/5ms," +
+		"pipelines/256")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,8 +48,8 @@ func TestRound(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := r.comparisons()
-	if len(all) != 8 {
-		t.Errorf("%d of 8 rows have results", len(all))
+	if len(all) != 9 {
+		t.Errorf("%d of 9 rows have results", len(all))
 	}
 	for _, c := range all {
 		measured := c.ours.system() == "drystone-log"
@@ -58,7 +59,7 @@ func TestRound(t *testing.T) {
 	}
 	profiles, _ := filepath.Glob(filepath.Join(dir, "*.prof"))
 	left, _ := filepath.Glob(filepath.Join(dir, "drystone-peers-*"))
-	if len(profiles) != 14 || len(left) > 0 {
+	if len(profiles) != 17 || len(left) > 0 {
 		t.Errorf("profiles: %q; data left behind: %q", profiles, left)
 	}
 }

@@ -37,6 +37,9 @@ func measureRiver(ctx context.Context, t *trial) error {
 			return t.openTransactions(ctx, program, workload, "")
 		}
 		_, producers := splitWorkload(workload)
+		if isPipelines(workload) {
+			return program.turns(ctx), program.call(ctx, "PreparePipelines", producers, nil)
+		}
 		return program.prepareTurns(ctx, producers)
 	}
 	return nil

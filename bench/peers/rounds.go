@@ -64,10 +64,11 @@ var contenders = append([]experiment{
 	{"valkey-lua", 3, offerRedis(openScripts).onValkey, scriptWorkloads},
 	{"drystone-lua", 3, offerRedis(openScripts).onDrystone, scriptWorkloads},
 	{"redis-lua", 1, offerRedis(openScripts).onRedis, scriptWorkloads},
-	{"river", 2, measureRiver,
-		slices.Concat(jobWorkloads, backlogWorkloads, kindWorkloads, transactionWorkloads)},
+	{"river", 2, measureRiver, slices.Concat(
+		jobWorkloads, pipelineWorkloads, backlogWorkloads, kindWorkloads, transactionWorkloads)},
 	{"beanstalkd", 1, measureBeanstalkd, jobWorkloads},
 	{"drystone-work", 3, measureDrystoneJobs, jobWorkloads},
+	{"drystone-pipelines", 3, measureDrystoneJobs, pipelineWorkloads},
 	{"drystone-backlog", 3, measureDrystoneJobs, slices.Concat(backlogWorkloads, kindWorkloads)},
 	{groupsSystem, 3, measureDrystoneJobs, slices.Concat(groupDrains, []string{longWait})},
 	{groupsSystem + "-short", 3, measureDrystoneJobs, []string{shortWait}},

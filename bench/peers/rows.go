@@ -50,8 +50,8 @@ const peersGroup, librariesGroup = "peers", "libraries"
 
 // defaultGroups are the row groups that run unless -rows selects other rows.
 var defaultGroups = []string{
-	zonesGroup, peersGroup, librariesGroup, jobsGroup, backlogGroup, kindsGroup, groupsGroup,
-	transactionsGroup, scriptsGroup, pythonGroup,
+	zonesGroup, peersGroup, librariesGroup, jobsGroup, pipelinesGroup, backlogGroup, kindsGroup,
+	groupsGroup, transactionsGroup, scriptsGroup, pythonGroup,
 }
 
 var rows = slices.Concat(
@@ -90,6 +90,7 @@ var rows = slices.Concat(
 	),
 	inGroup(librariesGroup, libraryRows),
 	inGroup(jobsGroup, jobRows()),
+	inGroup(pipelinesGroup, pipelineRows()),
 	inGroup(backlogGroup, backlogRows(backlogWorkloads)),
 	inGroup(kindsGroup, backlogRows(kindWorkloads)),
 	inGroup(groupsGroup, groupRows()),

@@ -53,10 +53,7 @@ func (t *trial) openTransactions(
 ) (load.Turn, error) {
 	t.minTurn = time.Second
 	_, producers := splitWorkload(workload)
-	turn := func(d time.Duration) (sample load.Sample, err error) {
-		err = program.call(ctx, "Turn", d, &sample)
-		return sample, err
-	}
+	turn := program.turns(ctx)
 	if producers > 1 {
 		turn = sumTurns(turn)
 	}

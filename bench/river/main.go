@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
@@ -92,9 +93,7 @@ func (n *Node) Migrate(struct{}, *struct{}) error {
 // Prepare starts the given number of producers, and the workers, on a new queue.
 func (n *Node) Prepare(producers int, _ *struct{}) error {
 	queue := n.nextQueue()
-	// Set FetchCooldown on the inserting client too, because there it limits how often the client
-	// notifies the workers of new jobs.
-	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
+	inserter, err := n.newInserter()
 	if err != nil {
 		return err
 	}
@@ -105,6 +104,12 @@ func (n *Node) Prepare(producers int, _ *struct{}) error {
 	work := func(ctx context.Context, handle func([]byte)) error { return n.work(ctx, queue, handle) }
 	n.turn, err = load.Jobs(n.renewContext(), producers, push, work, &n.running)
 	return err
+}
+
+// newInserter returns a client for producers. It has FetchCooldown too, because there that limits
+// how often the client notifies the workers of new jobs.
+func (n *Node) newInserter() (*river.Client[pgx.Tx], error) {
+	return river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
 }
 
 func (n *Node) nextQueue() string {
@@ -136,7 +141,11 @@ func newWorkerConfig(queue string, slots int, handle func(job)) *river.Config {
 
 // work runs the workers of a queue until ctx ends.
 func (n *Node) work(ctx context.Context, queue string, handle func([]byte)) error {
-	config := newWorkerConfig(queue, slots, func(j job) { handle([]byte(j.Value)) })
+	return n.runClient(ctx, newWorkerConfig(queue, slots, func(j job) { handle([]byte(j.Value)) }))
+}
+
+// runClient runs the workers of a configuration until ctx ends.
+func (n *Node) runClient(ctx context.Context, config *river.Config) error {
 	client, err := river.NewClient(n.workers, config)
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func (n *Node) openQueue(ctx context.Context, leader string) (transactionalQueue
 		return n.openOutbox(ctx, leader)
 	}
 	queue := n.nextQueue()
-	inserter, err := river.NewClient(n.producers, &river.Config{FetchCooldown: fetchCooldown})
+	inserter, err := n.newInserter()
 	return transactionalQueue{
 		enqueue: func(ctx context.Context, tx pgx.Tx, value []byte) error {
 			_, err := inserter.InsertTx(ctx, tx, job{Value: string(value)}, &river.InsertOpts{Queue: queue})
