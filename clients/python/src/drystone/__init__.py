@@ -10,7 +10,16 @@ The public names are those of __all__. The package logs through logging.getLogge
 
 from ._client import Client
 from ._enqueued import Enqueued
-from ._errors import GiveUp, LeaseLostError, RefusedError, RetryAfter, UnknownOutcomeError
+from ._errors import (
+    GiveUp,
+    InvalidStepError,
+    LeaseLostError,
+    NoSuchJobError,
+    RefusedError,
+    RetryAfter,
+    UnknownOutcomeError,
+)
+from ._history import History, Run
 from ._lease import Job
 from ._queue import Queue
 
@@ -18,10 +27,14 @@ __all__ = [
     "Client",
     "Enqueued",
     "GiveUp",
+    "History",
+    "InvalidStepError",
     "Job",
     "LeaseLostError",
+    "NoSuchJobError",
     "Queue",
     "RefusedError",
     "RetryAfter",
+    "Run",
     "UnknownOutcomeError",
 ]

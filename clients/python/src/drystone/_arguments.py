@@ -1,5 +1,6 @@
-"""Checks and converts the durations and counts that callers pass."""
+"""Checks and converts the durations, counts and values that callers pass."""
 
+import json
 import math
 from datetime import timedelta
 
@@ -26,6 +27,16 @@ def check_count(name: str, value: object) -> int:
     if value < 1:
         raise ValueError(f"{name} must be at least 1, or None for no limit, not {value}")
     return value
+
+
+def encode_json(
+    value: object, advice: str = "For such values, pass encode and decode to Queue"
+) -> str:
+    try:
+        # NaN is not JSON, so a worker in another language could not read it.
+        return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    except TypeError as error:
+        raise TypeError(f"{error}. {advice}.") from None
 
 
 def to_ms(duration: timedelta | float) -> int:

@@ -38,6 +38,8 @@ class Attempt:
     has_begun_unasked: bool = False  # A large body has begun without that invitation.
     may_have_arrived: bool = False  # The whole request may have reached the endpoint.
     was_bare: bool = False  # Of a request for the status: a proxy has removed its headers.
+    reads_key: bool = False  # The response is the raw value of a key, with facts in its headers.
+    expires_in_ms: int | None = None  # Of such a response from a node: the TTL, or 0 without one.
 
 
 class PlainRefusedError(Exception):
@@ -125,12 +127,14 @@ class Pool:
                 if attempt.interrupt is not None:
                     source = InterruptibleReader(sock, attempt.timeout, attempt.interrupt)
             with http.client.HTTPResponse(source, method=attempt.method) as response:
-                content = None if attempt.target == STATUS_PATH else read_plain_success(response)
+                needs_headers = attempt.reads_key or attempt.target == STATUS_PATH
+                content = None if needs_headers else read_plain_success(response)
                 if content is not None:
                     is_reusable = is_sent
                     return 200, content
                 response.begin()
                 attempt.was_bare = response.getheader("Drystone-Bare-Request") == "true"
+                attempt.expires_in_ms = read_expiry(response)
                 content = response.read()
             # After an error, a load balancer should get the chance to choose another node.
             is_reusable = is_sent and response.status == 200 and not response.will_close
@@ -278,6 +282,13 @@ def read_plain_success(response: http.client.HTTPResponse) -> bytes | None:
     if b"transfer-encoding" in head or b"close" in head:
         return None
     return body  # The buffer that holds it is discarded with the response.
+
+
+def read_expiry(response: http.client.HTTPResponse) -> int | None:
+    """Return the TTL of a key in ms, 0 if it has none, or None if no node has sent the response."""
+    expiry = response.getheader("Drystone-Expires-In-Ms", "0")
+    is_from_node = response.getheader("Drystone-Index") is not None
+    return int(expiry) if is_from_node and expiry.isdecimal() else None
 
 
 def close_idle(idle: dict[Endpoint, collections.deque[IdleConnection]]) -> None:

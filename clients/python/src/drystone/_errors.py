@@ -48,6 +48,18 @@ class GiveUp(Exception):
     """Raise this in a handler to make the job a dead letter at once. The message is stored."""
 
 
+class InvalidStepError(GiveUp, ValueError):
+    """enqueue_on_ack, arrive or set_result has refused its arguments, and has had no effect.
+
+    If the handler does not catch it, the job becomes a dead letter at once, because a retry would
+    repeat the job's effect and fail again. So make these calls before the effect where you can.
+    """
+
+
+class NoSuchJobError(LookupError):
+    """The cluster has no record of a job with this unique name, or of its success."""
+
+
 class RetryAfter(Exception):
     """Raise this in a handler to retry the job after delay, instead of after its backoff.
 

@@ -1,5 +1,6 @@
 """Checks the options of a job, and converts them for a push."""
 
+import base64
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any
@@ -8,11 +9,12 @@ from ._arguments import MAX_DELAY, check_count, check_duration, to_ms
 
 ZERO = timedelta()
 MAX_GROUP_CONCURRENCY = 1_000_000
+MAX_UNIQUE_BYTES = 256
 
 
 @dataclass
 class JobOptions:
-    """The arguments that enqueue and enqueue_many share. Invalid ones raise an error."""
+    """The arguments that all kinds of enqueue share. Invalid ones raise an error."""
 
     delay: timedelta | None = None
     at: datetime | None = None
@@ -20,11 +22,16 @@ class JobOptions:
     keep: timedelta | None = None
     group: str | None = None
     group_concurrency: int | None = None
+    first: bool = False
 
     def __post_init__(self) -> None:
         self.check_time()
         self.check_name()
         self.check_group()
+        if not isinstance(self.first, bool):
+            raise TypeError(f"first must be True or False, not {self.first!r}")
+        if self.first and self.group is not None:
+            raise ValueError("pass either first or group, not both")
 
     def check_time(self) -> None:
         if self.delay is not None and self.at is not None:
@@ -45,10 +52,7 @@ class JobOptions:
             if self.keep is not None:
                 raise ValueError("keep needs a name in unique")
             return
-        if not isinstance(self.unique, str):
-            raise TypeError(f"unique must be a str that names the job, not {self.unique!r}")
-        if not 1 <= len(self.unique.encode()) <= 256:
-            raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
+        check_unique(self.unique)
 
     def check_group(self) -> None:
         if self.group_concurrency != 0:  # As over HTTP, 0 sets no bound.
@@ -81,10 +85,22 @@ class JobOptions:
             fields["group"] = self.group
         if self.group_concurrency:
             fields["group_concurrency"] = self.group_concurrency
+        if self.first:
+            fields["end"] = "bottom"
         return fields
 
+    def to_push(self, value: bytes) -> dict[str, Any]:
+        """Return all JSON fields of a step that pushes one job."""
+        fields = self.to_fields()
+        if self.unique is not None:
+            fields["unique"] = self.unique
+        try:
+            return {"value": value.decode(), **fields}
+        except UnicodeDecodeError:
+            return {"value": base64.b64encode(value).decode(), "encoding": "base64", **fields}
+
     def to_query(self) -> dict[str, str]:
-        """Return the parameters of a push with a raw body."""
+        """Return the parameters of a push with a raw body, which cannot express first."""
         query = {}
         for name, value in self.to_fields().items():
             if name.endswith("_ms"):
@@ -94,3 +110,11 @@ class JobOptions:
         if self.unique is not None:
             query["unique"] = self.unique
         return query
+
+
+def check_unique(unique: object) -> str:
+    if not isinstance(unique, str):
+        raise TypeError(f"unique must be a str that names the job, not {unique!r}")
+    if not 1 <= len(unique.encode()) <= MAX_UNIQUE_BYTES:
+        raise ValueError("unique must have 1 to 256 bytes; use a hash of a longer name")
+    return unique

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from types import FrameType
 
 from ._cluster import log
+from ._commit import Commit
 from ._errors import RefusedError
 from ._handlers import Runner
-from ._lease import Lease
 from ._signals import interruptible, is_under_gevent, ticking
 
 BLOCKED_LOOP_SECONDS = 1.0  # A loop that is blocked this long gets an exception, like a function.
@@ -56,9 +56,10 @@ class WatchdogThread:
 class Watchdog:
     """Interrupts a job after its timeout, and fails it from another thread if it goes on."""
 
-    def __init__(self, seconds: float | None, lease: Lease, runner: Runner) -> None:
+    def __init__(self, seconds: float | None, commit: Commit, runner: Runner) -> None:
         self.seconds = seconds
-        self.lease = lease
+        self.commit = commit
+        self.lease = commit.lease
         self.runner = runner
         self.deadline = 0.0
         self.job_thread = threading.get_ident()
@@ -128,7 +129,8 @@ class Watchdog:
         log.error("%s goes on without its lease, although %s", self.lease, self.reason)
         self.has_failed_job = True
         try:
-            self.lease.end("nack", {"error": self.reason}, may_give_up=lambda: True)
+            self.commit.fail({"error": self.reason})
+            self.commit.send(is_stopping=lambda: True)
         except RefusedError as error:
             log.error("%s", error)
 

@@ -13,12 +13,13 @@ from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.exceptions import InvalidTask
 from django.utils import timezone
 from django.utils.crypto import get_random_string
+from django.utils.module_loading import import_string
 
 import drystone
 
 from ._jobs import find_task, new_result, to_aware, to_job
 
-CLIENT_OPTIONS = ("endpoints", "token", "ca", "client_cert")
+CLIENT_OPTIONS = ("endpoints", "token", "ca", "client_cert", "wrap")
 DEFAULT_RETRY_SECONDS = 10  # With its last attempt, an enqueue stays below gunicorn's 30 s.
 
 # Django creates a backend for each thread, and under ASGI for each request. Those with equal
@@ -30,7 +31,9 @@ class Backend(BaseTaskBackend):
     """Stores each task as a job in the drystone queue that has the name of the task's queue.
 
     OPTIONS has the arguments of drystone.Client, and retry_for: the seconds after which an enqueue
-    begins no further attempt, by default 10. Results are not stored, and there are no priorities.
+    begins no further attempt, by default 10. wrap may be an import path. It surrounds a task with
+    its signals and the renewal of its connections. Results are not stored, and there are no
+    priorities.
     """
 
     supports_defer = True
@@ -66,9 +69,12 @@ class Backend(BaseTaskBackend):
                 return drystone.Queue(client, name)
         for mistake in self.check():
             raise ImproperlyConfigured(mistake.msg)
+        arguments = {key: self.options.get(key) for key in CLIENT_OPTIONS}
         try:
-            client = drystone.Client(**{key: self.options.get(key) for key in CLIENT_OPTIONS})
-        except (TypeError, ValueError) as error:
+            if isinstance(arguments["wrap"], str):
+                arguments["wrap"] = import_string(arguments["wrap"])
+            client = drystone.Client(**arguments)
+        except (ImportError, TypeError, ValueError) as error:
             raise ImproperlyConfigured(f"TASKS[{self.alias!r}] cannot connect: {error}") from None
         clients.append((dict(self.options), client))
         return drystone.Queue(client, name)

@@ -151,6 +151,18 @@ class QueuesTest(CommandTest):
             ["b2", self.bulk],
         ])
 
+    def test_wrap_surrounds_each_task(self) -> None:
+        option = 'TASKS["default"]["OPTIONS"] = {"wrap": "command_tasks.wrap"}\n'
+        self.write("project_settings.py", self.read("project_settings.py") + option)
+        self.enqueue(self.urgent, "step", "def")
+        self.enqueue(self.bulk, "async_step")
+        self.start(*self.queues, "--processes=1", "--until-empty")
+        self.assert_exit(0)
+        self.assertEqual(self.notes("step"), [
+            ["before", self.urgent], ["def", self.urgent], ["after", self.urgent],
+            ["before", self.bulk], ["async"], ["after", self.bulk],
+        ])
+
     def test_paused_and_limited_queues_are_skipped(self) -> None:
         for queue, name in zip(2 * self.queues, ["u1", "n1", "b1", "u2", "n2"]):
             self.enqueue(queue, "hold", name)

@@ -1,13 +1,17 @@
 """The tasks of command_checks.py. Each appends lines to the file "notes"."""
 
+import contextlib
 import ctypes
 import multiprocessing
 import os
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 from django.tasks import TaskContext, task
+
+import drystone
 
 RELEASE = "first"  # The tests of --reload edit this line.
 
@@ -22,6 +26,18 @@ def step(context: TaskContext, name: str, next_queue: str | None = None) -> None
     note("step", name, context.task_result.task.queue_name)
     if next_queue:
         step.using(queue_name=next_queue).enqueue("next")
+
+
+@contextlib.contextmanager
+def wrap(job: drystone.Job) -> Iterator[None]:
+    note("step", "before", job.stack)
+    yield
+    note("step", "after", job.stack)
+
+
+@task
+async def async_step() -> None:
+    note("step", "async")
 
 
 @task
