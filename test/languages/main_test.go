@@ -1,6 +1,7 @@
 // Package languages tests programs in other languages against real nodes: the package in
 // clients/python, the worker in examples/python, the fetcher in clients/sidekiq, and clients that
 // are generated from /openapi.json. TestFaults holds them and Go's worker to the same promises. The
+// tests of pipelines run the clients of all languages on the same queues. The
 // generated clients and the long runs are nightly:
 //
 //	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v -timeout 1h
@@ -18,6 +19,9 @@ import (
 func TestMain(m *testing.M) {
 	if len(os.Args) == 5 && os.Args[1] == goWorkerMode {
 		log.Fatal(runGoWorker(os.Args[2], os.Args[3], os.Args[4]))
+	}
+	if len(os.Args) > 1 && os.Args[1] == scriptWorkerMode {
+		log.Fatal(runScriptWorker(os.Args[2:]))
 	}
 	slow.Overlap()
 	os.Exit(proc.Main(slow.Package(m)))

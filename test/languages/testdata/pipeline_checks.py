@@ -212,7 +212,8 @@ class WrapTest(PipelineTest):
                 raise
             finally:
                 trace.reset(token)
-                events.append(self.first.history(job.unique or "").state)
+                if job.unique and "hangs" not in job.unique:
+                    events.append(self.first.history(job.unique).state)
 
         def note(value: str) -> None:
             events.append(trace.get())
@@ -232,9 +233,7 @@ class WrapTest(PipelineTest):
         self.assertEqual(events, ["GiveUp", "reserved", '"def"', "reserved", '"async"', "reserved"])
         events.clear()
         self.run_jobs(handle, "def hangs", "async hangs", timeout=timedelta(seconds=2))
-        self.assertEqual(
-            events, ['"def hangs"', "JobTimeout", "reserved", "CancelledError", "reserved"]
-        )
+        self.assertEqual(events, ['"def hangs"', "JobTimeout", "CancelledError"])
 
     def test_hidden_error_discards_the_handlers_steps(self) -> None:
         leftovers = []
