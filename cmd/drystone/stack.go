@@ -57,28 +57,48 @@ func newStackDelete(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete STACK",
 		Short: "Delete a stack and all its items",
-		Args:  cli.ExactArgs("STACK"),
+		Long: `Delete a stack and all its items.
+
+A dead-letter stack NAME.dead also holds the alarms of the jobs of NAME that
+wait for parts. If it has delayed items, or a key begins with NAME.when/, the
+stack stays, and only its dead letters are deleted. That takes one request for
+each 10,000 jobs or 16 MiB, and --json prints "deleted":false and "removed".`,
+		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				before := lookUpStacks(ctx, cl, args, client.ReadOptions{})
-				defer before.cancel()
-				meta, err := cl.DeleteStack(ctx, args[0], g.Write())
-				if err != nil {
-					return err
+				if queue, isDead := deadLetterQueue(args[0]); isDead {
+					return deleteDeadStack(ctx, c, g, cl, queue)
 				}
-				w := g.RecordWrite(c, meta)
-				warnOfDeletedLimits(c, before, args, meta)
-				if g.JSON {
-					return cli.PrintJSON(c.OutOrStdout(), struct {
-						Deleted bool `json:"deleted"`
-						cli.WriteMeta
-					}{true, w})
-				}
-				c.PrintErrf("stack %q was deleted\n", args[0])
-				return nil
+				return deleteStack(ctx, c, g, cl, args[0], nil)
 			})
 		},
 	}
+}
+
+// deleteStack deletes a stack, and prints the result. In between, it calls finish, if not nil.
+func deleteStack(
+	ctx context.Context, c *cobra.Command, g *cli.Globals, cl *client.Client, name string,
+	finish func(deleted client.Meta) error,
+) error {
+	before := lookUpStacks(ctx, cl, []string{name}, client.ReadOptions{})
+	defer before.cancel()
+	meta, err := cl.DeleteStack(ctx, name, g.Write())
+	if err == nil && finish != nil {
+		err = finish(meta)
+	}
+	if err != nil {
+		return err
+	}
+	w := g.RecordWrite(c, meta)
+	warnOfDeletedLimits(c, before, []string{name}, meta)
+	if g.JSON {
+		return cli.PrintJSON(c.OutOrStdout(), struct {
+			Deleted bool `json:"deleted"`
+			cli.WriteMeta
+		}{true, w})
+	}
+	c.PrintErrf("stack %q was deleted\n", name)
+	return nil
 }
 
 func newStackList(g *cli.Globals) *cobra.Command {

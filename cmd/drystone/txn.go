@@ -62,6 +62,7 @@ For bytes that are not UTF-8, write a step's values in base64 with
 					steps = branches.Else
 				}
 				warnOfDeletedLimits(c, before, deletedStacks(steps), meta)
+				warnOfDeletedAlarms(c, before, deletedStacks(steps), meta)
 				if g.JSON {
 					return cli.PrintJSON(c.OutOrStdout(), struct {
 						Succeeded bool              `json:"succeeded"`
