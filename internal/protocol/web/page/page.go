@@ -1,6 +1,6 @@
 // Package page has what a browser gets from a node: a page that shows the cluster, a recording or a
 // model of it. docs/start/page.md is its manual. Nothing builds the files: they are served as they
-// are, less the scripts' JSDoc comments.
+// are, less the scripts' opening and JSDoc comments.
 package page
 
 import (
@@ -62,18 +62,19 @@ var Files = sync.OnceValue(func() map[string]*File {
 	return files
 })
 
-// withoutJSDoc blanks the JSDoc comments that begin a line. Line numbers stay the same.
-func withoutJSDoc(script []byte) []byte {
-	return jsDoc.ReplaceAllFunc(script, func(comment []byte) []byte {
+// withoutDocs blanks a script's opening comment, and the JSDoc comments that begin a line. Line
+// numbers stay the same.
+func withoutDocs(script []byte) []byte {
+	return docComment.ReplaceAllFunc(script, func(comment []byte) []byte {
 		return bytes.Repeat([]byte("\n"), bytes.Count(comment, []byte("\n")))
 	})
 }
 
-var jsDoc = regexp.MustCompile(`(?s)\n */\*\*.*?\*/`)
+var docComment = regexp.MustCompile(`(?s)^//[^\n]*(?:\n//[^\n]*)*|\n */\*\*.*?\*/`)
 
 func newFile(name string, body []byte) *File {
 	if path.Ext(name) == ".js" && path.Dir(name) != "vendor" {
-		body = withoutJSDoc(body)
+		body = withoutDocs(body)
 	}
 	sum := sha256.Sum256(body)
 	f := &File{kind: types[path.Ext(name)], tag: hex.EncodeToString(sum[:8]), plain: body}

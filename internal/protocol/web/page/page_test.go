@@ -40,9 +40,9 @@ func TestUnchangedFilesTravelOnce(t *testing.T) {
 	}
 }
 
-func TestWithoutJSDoc(t *testing.T) {
-	got := withoutJSDoc([]byte("a;\n/**\n * b\n */\nc('/** d */');\n  /** e */ (f).g;"))
-	if want := "a;\n\n\n\nc('/** d */');\n (f).g;"; string(got) != want {
+func TestWithoutDocs(t *testing.T) {
+	got := withoutDocs([]byte("// x\n//\n/** y */\na;\n// z\n/**\n * b\n */\nc('/** d */');\n  /** e */ (f).g;"))
+	if want := "\n\n\na;\n// z\n\n\n\nc('/** d */');\n (f).g;"; string(got) != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,5 +1,6 @@
 // Retries or deletes all dead jobs of a queue. The page lists them before it asks, and then acts on
 // exactly those, so a job that dies later stays and the user is never asked twice.
+import { noNewAlarm } from "./alarms.js";
 import { failure } from "./api.js";
 import { isRunning, runBatches } from "./batches.js";
 import { readNow, Refusal } from "./confirm.js";
@@ -188,8 +189,8 @@ function retryAll(app, name) {
   });
 }
 
-/** @type {(app:App, name:string)=>Promise<void>} */
-function deleteAll(app, name) {
+/** `note` ends the text of the dialog. @type {(app:App, name:string, note?:any)=>Promise<void>} */
+export function deleteAll(app, name, note) {
   /** @type {Steps} */
   const steps = {
     byId: (job) => ({ do: "cancel", ...stackField(name), job }),
@@ -199,25 +200,27 @@ function deleteAll(app, name) {
     title: "Delete the dead jobs",
     verb: "deleted",
     describe: ({ total }) =>
-      html`${plural(total, "dead job")} of ${shown(name)} will be gone for good.`,
+      html`${plural(total, "dead job")} of ${shown(name)} will be gone for good. ${note}`,
     async *batches(listed) {
       yield* actOnListed(app, name, listed, steps);
-      await deleteIfUnused(app, `${name}.dead`);
+      await deleteIfUnused(app, name);
     },
   });
 }
 
 /**
- * Deletes a dead-letter stack that holds nothing, since it would keep a deleted queue in the list.
+ * Deletes the dead-letter stack of a deleted queue if it holds nothing, since it would keep the queue
+ * in the list.
  * @type {(app:App, name:string)=>Promise<void>}
  */
-async function deleteIfUnused(app, name) {
-  const row = await readQueue(app, name);
+export async function deleteIfUnused(app, name) {
+  const dead = `${name}.dead`;
+  const row = await readQueue(app, dead).catch(() => null); // an empty stack may as well stay
   if (!row || row.waiting || row.reserved || row.delayed || row.kept) return;
   if (row.paused || row.limit) return;
-  const stack = stackField(name);
+  const stack = stackField(dead);
   await write(app, "POST", "v1/txn", {
-    if: [{ ...stack, size: 0 }],
+    if: [{ ...stack, size: 0 }, ...noNewAlarm(app, dead)],
     then: [{ do: "delete", ...stack }],
   });
 }

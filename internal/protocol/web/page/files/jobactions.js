@@ -168,7 +168,8 @@ const cancel = (target) =>
   runOnJob(target, {
     title: "Cancel the job",
     describe: (job) => html`The delayed job ${preview(job)} of ${shown(target.name)} will be gone
-      ${" "}for good.${keptNote(job)}${groupNote(job, skipsJob)}`,
+      ${" "}for good.${keptNote(job)}${groupNote(job, skipsJob)}
+      ${target.name.endsWith(".dead") && " If it is the alarm of a pending job, that job can then expire without a trace."}`,
     route: "/cancel",
     body: ({ id }) => ({ id }),
     outcome: ({ cancelled }) => cancelled && "The job is cancelled.",

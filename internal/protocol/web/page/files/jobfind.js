@@ -1,13 +1,15 @@
-// Looks a job up by its unique name or its ID, follows its state, and frees its name.
+// Looks a job up by its unique name or its ID, follows its state and history, and frees its name.
 import { failure } from "./api.js";
 import { readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
 import { findJob, jobButtons } from "./jobactions.js";
+import { jobPath, readHistory } from "./jobhistory.js";
+import { JobHistory } from "./jobruns.js";
 import { errorText, factList } from "./jobs.js";
 import { JobValue } from "./jobvalue.js";
-import { load, loaded, may, write } from "./listing.js";
-import { encodeName, pathOf } from "./names.js";
-import { refreshMs } from "./queuerows.js";
+import { loaded, may, write } from "./listing.js";
+import { pathOf } from "./names.js";
+import { linkToQueue, linkedPosition } from "./queuelink.js";
 import { runAction } from "./queuewrite.js";
 import { loadScan } from "./scan.js";
 import { shown } from "./text.js";
@@ -15,57 +17,73 @@ import { shown } from "./text.js";
 /** @typedef {import("./main.js").App} App */
 /** @typedef {import("./queuerows.js").Queue} Queue */
 /** @typedef {import("./jobs.js").Stack} Stack */
+/** @typedef {import("./jobhistory.js").History} History */
 
 /** Matches a job's ID as the page prints it, or its number alone. */
 const idPattern = /^\s*(?:job\s*)?([1-9]\d*)\s*$/i;
 
-/** @type {(name:string, unique:string)=>string} */
-const jobPath = (name, unique) => pathOf("stacks", name, `/job?unique=${encodeName(unique)}`);
-
 /** Reports whether only a kept name is left of a job. @param {{state:string}} job */
 const isKept = ({ state }) => state === "done" || state === "removed";
 
-/** @param {{app:App, row:Queue, unique:string, find:(text:string)=>void}} p */
-export function FindJob({ app, row, unique, find }) {
+/** A search field above its results. @param {{look:string, label:string, text:string, find:(text:string)=>void, children:any}} p */
+export function FindForm({ look, label, text, find, children }) {
   const submit = (/** @type {any} */ e) => {
     e.preventDefault();
     find(e.target.elements[0].value);
   };
   // The field follows the URL, but a redraw must not replace what the user is typing.
   const fill = (/** @type {HTMLInputElement|null} */ input) => {
-    if (!input || input.dataset.linked === unique) return;
-    input.dataset.linked = unique;
-    if (unique || input !== document.activeElement) input.value = unique;
+    if (!input || input.dataset.linked === text) return;
+    input.dataset.linked = text;
+    if (text || input !== document.activeElement) input.value = text;
   };
-  return html`<div class="find"><form role="search" aria-label="Jobs" onSubmit=${submit}>
-      <span class="search"><input type="search" dir="auto" aria-label="Unique name or ID of a job"
-        placeholder="Unique name or ID of a job" ref=${fill}
+  return html`<div class=${look}><form role="search" aria-label="Jobs" onSubmit=${submit}>
+      <span class="search"><input type="search" dir="auto" aria-label=${label}
+        placeholder=${label} ref=${fill}
         onInput=${(/** @type {any} */ e) => e.target.value || find("")} /></span>
       <button>Find</button></form>
-    <div role="status">${unique && html`<${Found} app=${app} row=${row} unique=${unique} />`}</div>
+    <div role="status">${children}</div>
   </div>`;
 }
+
+/** @param {{app:App, row:Queue, unique:string, find:(text:string)=>void}} p */
+export function FindJob({ app, row, unique, find }) {
+  const everywhere = linkToQueue(null, { ...linkedPosition(), job: unique });
+  return html`<${FindForm} look="find" label="Unique name or ID of a job" text=${unique} find=${find}>${
+    unique &&
+    html`<${Found} app=${app} row=${row} unique=${unique} />
+      <p><a href=${everywhere}>Find this name in all queues</a></p>`
+  }<//>`;
+}
+
+/** @type {(unique:string, history:History)=>any} */
+export const describeState = (unique, { state }) =>
+  html`${shown(unique)} ${state === "removed" ? "was" : "is"} <b>${state}</b>.`;
 
 /** A name may look like an ID, so the name comes first. @param {{app:App, row:Queue, unique:string}} p */
 function Found({ app, row, unique }) {
   const { name } = row;
-  const reply = load(app, "job", jobPath(name, unique), refreshMs);
-  if (reply?.status === 404) {
-    const id = Number(idPattern.exec(unique)?.[1]);
-    if (id) return html`<${FoundById} app=${app} name=${name} id=${id} />`;
-    return html`<p class="none">No job has the name ${shown(unique)}. A finished job is found only while its name is kept.</p>`;
-  }
-  return loaded(reply, (job) => {
-    const { state } = job;
-    const buttons = jobButtons({ app, name, job, state });
-    if (isKept(job)) {
+  const reply = loadScan(app, "job", JSON.stringify([name, unique]), (_, previous) =>
+    readHistory({ app, name }, unique, previous),
+  );
+  return loaded(reply, (/** @type {History|null} */ history) => {
+    if (!history) {
+      const id = Number(idPattern.exec(unique)?.[1]);
+      if (id) return html`<${FoundById} app=${app} name=${name} id=${id} />`;
+      return html`<p class="none">No job has the name ${shown(unique)}. A finished job is found only while its name or its history is kept.</p>`;
+    }
+    const { job } = history;
+    const buttons = job
+      ? jobButtons({ app, name, job, state: /** @type {any} */ (job.state) })
+      : [];
+    if (job && isKept(job)) {
       buttons.push(html`<button type="button" class="danger" key="free"
         onClick=${() => freeName({ app, name }, unique, job)}>Free the name</button>`);
     }
     return html`<div class="found">
-      <p>${shown(unique)} ${state === "removed" ? "was" : "is"} <b>${state}</b>. ${advise(row, job)}</p>
+      <p>${describeState(unique, history)} ${job && advise(row, job)}</p>
       ${may(app, "write") && html`<div class="buttons">${buttons}</div>`}
-      ${job.error && errorText(job.error)}${factList(job, [])}</div>`;
+      <${JobHistory} history=${history} />${job && factList(job, [])}</div>`;
   });
 }
 

@@ -1,5 +1,6 @@
 // Deleting a name of any type, in any database. The store has conditions only for the strings and
 // the lists of database 0. For the others, the page compares the object right before the request.
+import { checkNoAlarms, deleteAroundAlarms, noNewAlarm } from "./alarms.js";
 import { failure } from "./api.js";
 import { confirmCurrent, conflict, readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
@@ -56,6 +57,7 @@ async function read(app, { db, name, type, offset }) {
     throw new Refusal(`Another client has replaced it with a ${types[body.type].title}.`);
   }
   if (db === 0 && type === "list") {
+    await checkNoAlarms(app, name);
     return { ...body, stack: (await readNow(app, pathOf("stacks", name))).body };
   }
   if (db === 0 && type === "string") {
@@ -111,21 +113,16 @@ function compareSettings({ stack: before }, { stack: now }) {
   return now?.limit ? describeLimitChange(before.limit, now.limit) : "";
 }
 
-/** @type {(app:App, target:Target)=>Promise<import("./api.js").Reply>} */
-const sendWithoutCondition = (app, { db, name }) =>
-  write(app, "DELETE", pathOf("objects", name, `?db=${db}`));
-
 /**
- * Sends the request, with a condition if the store has one.
- * @type {(app:App, target:Target, state:State)=>Promise<import("./api.js").Reply>}
+ * Sends the request, with a condition if the store has one. With `isForced`, the content may differ.
+ * @type {(app:App, target:Target, state:State, isForced:boolean)=>Promise<import("./api.js").Reply>}
  */
-function send(app, target, { key, stack, size }) {
-  const { name } = target;
-  if (key) return deleteKey(app, name, key);
-  if (!stack) return sendWithoutCondition(app, target);
+function send(app, { db, name }, { key, stack, size }, isForced) {
+  if (key && !isForced) return deleteKey(app, name, key);
+  if (!stack) return write(app, "DELETE", pathOf("objects", name, `?db=${db}`));
   const subject = { stack: base64Name(name), name_encoding: "base64" };
   return write(app, "POST", "v1/txn", {
-    if: [{ ...subject, size }],
+    if: [...(isForced ? [] : [{ ...subject, size }]), ...noNewAlarm(app, name)],
     then: [{ ...subject, do: "delete" }],
   });
 }
@@ -135,6 +132,8 @@ function send(app, target, { key, stack, size }) {
  * @type {(app:App, target:Target)=>Promise<boolean>}
  */
 export async function deleteObject(app, target) {
+  const isStack = target.db === 0 && target.type === "list";
+  if (isStack && (await deleteAroundAlarms(app, target.name))) return false;
   const changes = new ArrivalConsent();
   const reply = await confirmCurrent(app, {
     title: `Delete the ${types[target.type].title}`,
@@ -150,9 +149,8 @@ export async function deleteObject(app, target) {
       return change;
     },
     send: async (state) => {
-      if (changes.isGiven) return sendWithoutCondition(app, target);
-      const r = await send(app, target, state);
-      return isConflict(r) || r.body?.succeeded === false ? conflict : r;
+      const r = await send(app, target, state, changes.isGiven);
+      return (isConflict(r) && !changes.isGiven) || r.body?.succeeded === false ? conflict : r;
     },
   });
   if (!reply) return false;

@@ -1,6 +1,8 @@
 // The actions on a whole queue: pause, resume and delete.
+import { checkNoAlarms, deleteAroundAlarms, noNewAlarm } from "./alarms.js";
 import { failure } from "./api.js";
 import { conflict, readNow, Refusal } from "./confirm.js";
+import { deleteIfUnused } from "./deadjobs.js";
 import { html } from "./html.js";
 import { write } from "./listing.js";
 import { pathOf } from "./names.js";
@@ -72,16 +74,18 @@ function countArrivals(before, now) {
   return Math.max(0, countJobs(now) - countJobs(before) + done + died);
 }
 
-/** A queue's row, and the values at both its ends. @typedef {Queue & {ends:string[]}} Contents */
+/** A queue's row, the values at both its ends, and its number of pending jobs. @typedef {Queue & {ends:string[], pending:number}} Contents */
 
 /** @type {(app:App, name:string)=>Promise<Contents>} */
 async function readContents(app, name) {
   const row = await readExisting(app, name);
+  await checkNoAlarms(app, name);
+  const dead = await readNow(app, pathOf("stacks", `${name}.dead`), [400, 404, 409]);
   const readEnd = (/** @type {string} */ end) =>
     readNow(app, pathOf("stacks", name, `/items?limit=1&end=${end}`), [404]);
   const replies = await Promise.all([readEnd("top"), readEnd("bottom")]);
   const ends = replies.map(({ body }) => body.values?.[0] ?? "");
-  return { ...row, ends };
+  return { ...row, ends, pending: dead.body.delayed || 0 };
 }
 
 /**
@@ -91,14 +95,15 @@ async function readContents(app, name) {
 const hasOtherEnds = (before, now) =>
   now.waiting > 0 && now.ends.some((value, i) => value !== before.ends[i]);
 
-/** @type {(row:Queue)=>any} */
+/** @type {(row:Contents)=>any} */
 function describeDeletion(row) {
-  const { name, waiting, reserved = 0, delayed = 0, dead, kept = 0, paused } = row;
+  const { name, waiting, reserved = 0, delayed = 0, dead, pending, kept = 0, paused } = row;
   const lost =
     `${plural(waiting, "waiting job")}, ${plural(reserved, "reserved job")} and ` +
     plural(delayed, "delayed job");
   return html`${lost} of ${shown(name)} will be gone for good.
     ${dead ? " Its dead jobs stay." : ""}
+    ${pending > 0 && " Its pending jobs stay, and create the queue again when their parts arrive."}
     ${
       kept > 0 &&
       html` <b>This frees ${plural(kept, "kept name")}, so a job that has run can be pushed and run again.</b>`
@@ -111,8 +116,9 @@ function describeDeletion(row) {
 }
 
 /** @type {(app:App, name:string, close:()=>void)=>Promise<void>} */
-function deleteQueue(app, name, close) {
+async function deleteQueue(app, name, close) {
   const href = location.href;
+  if (await deleteAroundAlarms(app, name)) return;
   const arrivals = new ArrivalConsent();
   /** @type {(before:Contents, now:Contents)=>string} */
   const compare = (before, now) => {
@@ -133,14 +139,18 @@ function deleteQueue(app, name, close) {
   const send = async (before, now) => {
     const stack = stackField(name);
     const then = ["describe", "delete"].map((step) => ({ do: step, ...stack }));
+    const guard = noNewAlarm(app, name);
     const sameSize = { ...stack, size: now.waiting - (now.parked || 0) };
-    let reply = await write(app, "POST", "v1/txn", { if: [sameSize], then });
+    let reply = await write(app, "POST", "v1/txn", { if: [sameSize, ...guard], then });
     if (!failure(reply) && !reply.body.succeeded) {
       // The store can test only for an equal size, which busy workers may never leave it.
       if (compare(before, await readContents(app, name))) return conflict;
-      reply = await write(app, "POST", "v1/txn", { then });
+      reply = await write(app, "POST", "v1/txn", { if: guard, then });
+      if (reply.body.succeeded === false) return conflict;
     }
-    if (reply.body.code === "no_such_stack") throw new Refusal("The queue is deleted already.");
+    const isGone = reply.body.code === "no_such_stack";
+    if (isGone || !failure(reply)) await deleteIfUnused(app, name);
+    if (isGone) throw new Refusal("The queue is deleted already.");
     if (failure(reply)) return failure(reply);
     if (location.href === href) close();
     const { size, parked = 0, reserved = 0, delayed = 0 } = reply.body.results[0];

@@ -9,8 +9,9 @@ import { decodeName, encodeName } from "./names.js";
 /** @typedef {import("./queuerows.js").QueueName & Selection} QueueLink */
 
 /**
- * What the list shows. `sort` is an order of v1/queue-overview, and `page` counts from 1.
- * @typedef {{prefix:string, sort:string, reverse:boolean, page:number}} ListPosition
+ * What the list shows. `sort` is an order of v1/queue-overview, and `page` counts from 1. `job` is
+ * the unique name to find in all queues.
+ * @typedef {{prefix:string, sort:string, reverse:boolean, page:number, job:string}} ListPosition
  */
 
 export const lastDatabase = 15;
@@ -30,9 +31,10 @@ function linkedFields() {
 
 /** Returns the position in the page's URL. An invalid field gets its default. @returns {ListPosition} */
 export function linkedPosition() {
-  const { prefix = "", sort = "", reverse, page } = linkedFields();
+  const { prefix = "", sort = "", reverse, page, job = "" } = linkedFields();
   return {
     prefix,
+    job,
     sort: orders.includes(sort) ? sort : "trouble",
     reverse: reverse === "true",
     page: Math.min(Math.max(1, Math.floor(Number(page)) || 1), lastPage),
@@ -58,7 +60,7 @@ export function linkedQueue() {
  * @param {QueueLink|null} link
  * @param {ListPosition} [position]
  */
-export function linkToQueue(link, { prefix, sort, reverse, page } = linkedPosition()) {
+export function linkToQueue(link, { prefix, sort, reverse, page, job } = linkedPosition()) {
   const fields = {
     name: link?.name,
     db: link?.db || undefined,
@@ -66,6 +68,7 @@ export function linkToQueue(link, { prefix, sort, reverse, page } = linkedPositi
     tab: link?.tab,
     unique: link?.unique || undefined,
     prefix: prefix || undefined,
+    job: job || undefined,
     sort: sort === "trouble" ? undefined : sort,
     reverse: reverse || undefined,
     page: page > 1 ? page : undefined,

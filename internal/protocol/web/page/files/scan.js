@@ -34,7 +34,8 @@ export async function* readPages(app, path, after = "") {
  * @param {App} app
  * @param {string} slot
  * @param {string} key identifies what is searched
- * @param {(isWanted:()=>boolean)=>Promise<any>} scan returns the body, or throws a Refusal
+ * @param {(isWanted:()=>boolean, previous?:any)=>Promise<any>} scan returns the body, or throws a
+ *   Refusal. `previous` is the body of the last scan.
  * @returns {import("./api.js").Reply|null}
  */
 export function loadScan(app, slot, key, scan) {
@@ -45,8 +46,9 @@ export function loadScan(app, slot, key, scan) {
     const began = performance.now();
     state.isRunning = true;
     state.due = Infinity;
+    const previous = state.reply?.status === 200 ? state.reply.body : undefined;
     try {
-      const body = await scan(() => app.memory.loaded[slot] === state);
+      const body = await scan(() => app.memory.loaded[slot] === state, previous);
       state.reply = { status: 200, body };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;

@@ -121,14 +121,14 @@ export function timeSpan(ms) {
   return `${number(Math.round(ms / length))}\u00a0${unit}`;
 }
 
-const dateAndTime = new Intl.DateTimeFormat("en", {
-  dateStyle: "medium",
-  timeStyle: "short",
-  hourCycle: "h23",
-});
+const [toMinutes, toSeconds] = /** @type {const} */ (["short", "medium"]).map(
+  (timeStyle) =>
+    new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle, hourCycle: "h23" }),
+);
 
 /** A moment in the browser's time zone. @param {number} unixMs */
-export function localTime(unixMs) {
+export function localTime(unixMs, withSeconds = false) {
   const at = new Date(unixMs);
-  return html`<time datetime=${at.toISOString()} title=${at.toString()}>${dateAndTime.format(at)}</time>`;
+  const text = (withSeconds ? toSeconds : toMinutes).format(at);
+  return html`<time datetime=${at.toISOString()} title=${at.toString()}>${text}</time>`;
 }
