@@ -104,10 +104,11 @@ func restoreAlarm(ctx context.Context, cl *client.Client, queue, key string) err
 	if head.Alarm != "" {
 		alarm["unique"] = head.Alarm
 	}
-	_, err = cl.Txn(ctx, client.Txn{
-		If:   []client.Fields{{"key": headKey, "revision": stored.Revision}, {"key": key, "exists": true}},
-		Then: []client.Fields{alarm},
-	}, client.WriteOptions{})
+	isPending := []client.Fields{
+		{"key": headKey, "revision": stored.Revision}, {"key": key, "exists": true},
+	}
+	push := client.Txn{If: isPending, Then: []client.Fields{alarm}}
+	_, err = cl.Txn(ctx, push, client.WriteOptions{})
 	return err
 }
 

@@ -35,8 +35,8 @@ func addPendingJobs(t *testing.T, n *proc.Node, token, queue string) *client.Job
 	return jobs
 }
 
-// An alarm counts as a delayed item, and as nothing else, even after it is cancelled. No alert reads
-// the number of delayed items. The prefix "mails." lists the dead letters as a queue of their own.
+// An alarm counts as a delayed item, and as nothing else, even after it is cancelled. No alert
+// reads the number of delayed items. The prefix "mails." lists the dead letters as a queue.
 func TestAlarmsAreNoTrouble(t *testing.T) {
 	t.Parallel()
 	nonzero := regexp.MustCompile(`(?m)^drystone_(?:items|queue)_\S+ [1-9].*`)

@@ -41,8 +41,10 @@ func TestUnchangedFilesTravelOnce(t *testing.T) {
 }
 
 func TestWithoutDocs(t *testing.T) {
-	got := withoutDocs([]byte("// x\n//\n/** y */\na;\n// z\n/**\n * b\n */\nc('/** d */');\n  /** e */ (f).g;"))
-	if want := "\n\n\na;\n// z\n\n\n\nc('/** d */');\n (f).g;"; string(got) != want {
+	script := "// x\n//\n/** y */\na;\n// z\n/**\n * b\n */\nc('/** d */');\n  /** e */ (f).g;"
+	got := withoutDocs([]byte(script))
+	want := "\n\n\na;\n// z\n\n\n\nc('/** d */');\n (f).g;"
+	if string(got) != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
