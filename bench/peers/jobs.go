@@ -135,7 +135,7 @@ func (c *cluster) startWorker(ctx context.Context, queue string) error {
 	return c.startWorkerProgram(ctx, c.nodeProgram, worker.Mode, queue)
 }
 
-// startWorkerProgram is like startWorker, for any binary and mode with the arguments of worker.Mode.
+// startWorkerProgram is like startWorker, for any mode that has the arguments of worker.Mode.
 func (c *cluster) startWorkerProgram(ctx context.Context, binary, mode, queue string) error {
 	leader := c.nodes[0]
 	place := starter
