@@ -356,7 +356,7 @@ func (n *nemesis) checkLedger(ids []string) (ledger []receipt, positions map[str
 			n.t.Errorf("%s is committed under the lease %d, which had expired", d.id, d.lease)
 		}
 	}
-	n.t.Logf("%d steps were committed once each: %v; %d kills and freezes of workers have "+
+	n.t.Logf("%d steps were committed: %v; %d kills and freezes of workers have "+
 		"interrupted %d runs; %d leaders were killed", len(ledger), byLanguage, len(n.hits),
 		len(interrupted), n.leaderKills)
 	return ledger, positions
