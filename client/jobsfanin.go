@@ -269,6 +269,9 @@ func (c *Client) getFanIn(ctx context.Context, n fanInName) (fanIn, error) {
 		return f, foreignKeyError(n.headKey(), "the head of a pending job")
 	}
 	f.ttl = head.ExpiresIn
+	if f.ttl == 0 && f.Push != nil { // a proxy has removed the header with the TTL
+		f.ttl = 2 * time.Duration(f.Push.KeepMs) * time.Millisecond
+	}
 	return f, nil
 }
 

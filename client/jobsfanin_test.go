@@ -238,3 +238,31 @@ func TestFanInWithForeignHead(t *testing.T) {
 		r.expectSize("other", 0)
 	})
 }
+
+// ttlDropper is a proxy that removes the remaining TTL from responses.
+type ttlDropper struct{ http.RoundTripper }
+
+func (d ttlDropper) RoundTrip(q *http.Request) (*http.Response, error) {
+	response, err := d.RoundTripper.RoundTrip(q)
+	if err == nil {
+		response.Header.Del("Drystone-Expires-In-Ms")
+	}
+	return response, err
+}
+
+func TestFanInBehindProxyThatDropsTTL(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		r.reconnect(client.Options{HTTP: &http.Client{Transport: ttlDropper{r.newHTTP().Transport}}})
+		mail, members := r.queue("mail"), r.queue("members")
+		r.when(mail, "7", "a")
+		r.fill(members, "a")
+		r.drain(members, client.WorkOptions{History: time.Hour}, func(v string, j *client.Job) error {
+			return errors.Join(j.SetResult(v), mail.Arrive(j, "7", v))
+		})
+		r.skip(13 * pipeDay)
+		r.expectResult(members, "a", "a")
+		if !r.when(mail, "7", "a").Duplicate {
+			r.Error("the completed fan-in began again")
+		}
+	})
+}
