@@ -18,6 +18,7 @@
 //   - Test a job's function without a store: [IsGiveUp]
 //   - Use jobs that are not JSON: [Client.Work], [Client.PushUnique]
 //   - Hold a lock: [Client.Lock]
+//   - Follow a key through outages, or elect a leader: [Client.Watch], [Client.WatchHolder]
 //   - Find out whether a failed write took effect: [Error], [Client.Settle]
 //   - Deduplicate writes in a session: [Session]
 //   - Configure the client and its logging: [OptionsFromEnv], [Options]

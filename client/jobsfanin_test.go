@@ -124,6 +124,8 @@ func TestFanInLateMembers(t *testing.T) {
 		}
 		requeue(mail, "late")
 		r.expectSize("mail", 3)
+		r.drain(mail, client.WorkOptions{History: time.Hour}, func(string, *client.Job) error { return nil })
+		r.expectHistory(mail, "late", "done [b] 1")
 		r.skip(15 * pipeDay)
 		r.expectNoKeys()
 	})
@@ -236,6 +238,41 @@ func TestFanInWithForeignHead(t *testing.T) {
 		r.expectSize("members.dead", 2)
 		r.expectSize("mail", 1)
 		r.expectSize("other", 0)
+	})
+}
+
+// A call that fails at any of its requests reports that, and its repeat completes the fan-in.
+func TestFanInCallsReportErrors(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		ctx, o := r.Context(), client.EnqueueOptions{Unique: "7", Keep: 7 * pipeDay}
+		expectForbidden := func(call string, err error) {
+			if !errors.Is(err, client.ErrForbidden) {
+				r.Errorf("%s: %v", call, err)
+			}
+		}
+		for _, path := range []string{"/v1/stacks/mail.dead/job", "/v1/txn"} {
+			r.refuseOnce(path, http.StatusForbidden, "forbidden")
+			_, err := r.queue("mail").EnqueueWhen(ctx, pipeNames(200), "", o)
+			expectForbidden("EnqueueWhen at "+path, err)
+		}
+		if r.when(r.queue("mail"), "7", pipeNames(200)...).Duplicate {
+			r.Error("a failed call has created the fan-in")
+		}
+		for _, path := range []string{"/v1/kv/", "/v1/kv/mail.when/7/"} {
+			r.refuseOnce(path, http.StatusForbidden, "forbidden")
+			_, err := r.queue("mail").History(ctx, "7")
+			expectForbidden("History at "+path, err)
+		}
+		r.refuseOnce("/v1/kv/", http.StatusForbidden, "forbidden")
+		_, err := r.queue("mail").Abandon(ctx, "7")
+		expectForbidden("Abandon", err)
+
+		r.skip(8 * pipeDay)
+		_, err = r.c.DeleteStack(ctx, "mail.dead", client.WriteOptions{})
+		r.check(err)
+		if h, err := r.queue("mail").History(ctx, "7"); h.State != client.JobRemoved || len(h.Missing) != 200 {
+			r.Error(h.State, len(h.Missing), err)
+		}
 	})
 }
 

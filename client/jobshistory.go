@@ -27,6 +27,8 @@ type Run struct {
 	Ended    time.Time       `json:"ended"`
 	Result   json.RawMessage `json:"result,omitempty"` // from Job.SetResult, or nil
 	Error    string          `json:"error,omitempty"`  // "" for a success
+
+	revision uint64 // of its key
 }
 
 // History is the result of Jobs.History.
@@ -110,8 +112,9 @@ func (q *Jobs[T]) History(ctx context.Context, unique string) (History, error) {
 		return History{}, err
 	}
 	var h History
+	var waitBegan uint64
 	if f.Push != nil {
-		if h, err = q.client.describeWait(ctx, &f); err != nil {
+		if h, waitBegan, err = q.client.describeWait(ctx, &f); err != nil {
 			return History{}, err
 		}
 	}
@@ -130,10 +133,14 @@ func (q *Jobs[T]) History(ctx context.Context, unique string) (History, error) {
 	if h.Runs, err = q.client.listRuns(ctx, runsPrefix(q.stack, unique)); err != nil {
 		return History{}, err
 	}
+	// A job that has run since its wait began was requeued from the dead letters.
+	hasRun := len(h.Runs) > 0 && h.Runs[len(h.Runs)-1].revision > waitBegan
 	switch {
 	case h.State != "":
-	case len(h.Runs) > 0:
+	case hasRun:
 		h.JobStatus = h.Runs[len(h.Runs)-1].status()
+	case len(h.Missing) > 0:
+		h.State = JobRemoved
 	default:
 		return History{}, notFound
 	}
@@ -150,32 +157,32 @@ func (r *Run) status() JobStatus {
 }
 
 // describeWait returns the missing parts of a fan-in whose job was not enqueued when its head was
-// read, and the state that follows from them. The state is "" if the last part has arrived since.
-func (c *Client) describeWait(ctx context.Context, f *fanIn) (History, error) {
-	_, err := c.Get(ctx, f.counterKey(), ReadOptions{})
+// read, and the revision at which they were written. The state is pending, dead, or else "".
+func (c *Client) describeWait(ctx context.Context, f *fanIn) (h History, began uint64, err error) {
+	_, err = c.Get(ctx, f.counterKey(), ReadOptions{})
 	hasExpired := errors.Is(err, ErrNoSuchKey)
 	if err != nil && !hasExpired {
-		return History{}, err
+		return h, 0, err
 	}
 	markers, err := c.listAllKeys(ctx, f.markerKey(""))
-	if err != nil || len(markers) == 0 {
-		return History{}, err
+	if err != nil || len(markers) == 0 { // the last part may have arrived since
+		return h, 0, err
 	}
-	h := History{State: JobPending}
+	began = markers[0].revisionNumber()
 	for _, marker := range markers {
 		h.Missing = append(h.Missing, strings.TrimPrefix(marker.Key, f.markerKey("")))
 	}
 	if !hasExpired {
-		return h, nil
+		h.State = JobPending
+		return h, began, nil
 	}
 	alarm, err := c.GetJob(ctx, f.name.deadStack(), f.alarmName(), ReadOptions{})
 	if errors.Is(err, ErrNoSuchJob) {
-		h.State = JobRemoved
-		return h, nil
+		return h, began, nil
 	}
 	h.Job = alarm.Job
 	h.State = JobDead
-	return h, err
+	return h, began, err
 }
 
 // listRuns returns the records whose keys have a prefix, in the order in which they were written.
@@ -192,8 +199,8 @@ func (c *Client) listRuns(ctx context.Context, prefix string) ([]Run, error) {
 		_, notNumber := strconv.ParseUint(suffix, 10, 64)
 		return suffix != doneSuffix && notNumber != nil
 	})
-	slices.SortFunc(keys, func(a, b Key) int { // a revision is "r" and a decimal number
-		return cmp.Or(cmp.Compare(len(a.Revision), len(b.Revision)), cmp.Compare(a.Revision, b.Revision))
+	slices.SortFunc(keys, func(a, b Key) int {
+		return cmp.Compare(a.revisionNumber(), b.revisionNumber())
 	})
 	found := make([]Run, len(keys))
 	errs := make([]error, len(keys))
@@ -201,12 +208,18 @@ func (c *Client) listRuns(ctx context.Context, prefix string) ([]Run, error) {
 	var runs []Run
 	for i, err := range errs {
 		if err == nil {
+			found[i].revision = keys[i].revisionNumber()
 			runs = append(runs, found[i])
 		} else if !errors.Is(err, ErrNoSuchKey) { // a record may have expired since it was listed
 			return nil, err
 		}
 	}
 	return runs, nil
+}
+
+func (k Key) revisionNumber() uint64 {
+	number, _ := strconv.ParseUint(strings.TrimPrefix(k.Revision, "r"), 10, 64)
+	return number
 }
 
 // listAllKeys returns all keys with a prefix, sorted by name.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,20 +56,34 @@ type commit struct {
 }
 
 // hasSuccessors reports whether other jobs depend on c, so that its job must not end without it.
-func (c *commit) hasSuccessors() bool { return len(c.pushes) > 0 || c.arrival.part != "" }
+func (c *commit) hasSuccessors() bool {
+	return c != nil && (len(c.pushes) > 0 || c.arrival.part != "")
+}
 
-// staging collects the commit of a job while its function runs.
+// clone returns a copy of c, which may be nil, to which pushes can be appended.
+func (c *commit) clone() commit {
+	if c == nil {
+		return commit{}
+	}
+	cloned := *c
+	cloned.pushes = slices.Clip(c.pushes)
+	return cloned
+}
+
+// staging collects the commit of a job while its function runs. Every job has one, so it is small:
+// its commits are nil until something is staged, and are replaced instead of changed.
 type staging struct {
 	isUnrecorded bool        // the job has no unique name, or the worker keeps no history
 	isAcked      atomic.Bool // the job has acknowledged itself
 
 	mu       sync.Mutex
-	commit   commit
+	commit   *commit
 	isSealed bool // the job's function has returned
 
 	// These fields are for Options.Wrap, which may run the job's function any number of times.
-	beforeRuns *commit // what the wrapper had staged before the first run; nil until then
-	isRunOpen  bool    // a run has begun, and has not succeeded
+	beforeRuns *commit // what the wrapper had staged before the first run
+	hasRun     bool
+	isRunOpen  bool // a run has begun, and has not succeeded
 }
 
 // stage edits the commit of a running job. It wraps any error in GiveUp.
@@ -82,14 +97,14 @@ func (j *Job) stage(edit func(*commit) error) error {
 	if s.isSealed {
 		return GiveUp(invalidOptions(fmt.Sprintf("The function of %v has already returned.", j)))
 	}
-	edited := s.commit
+	edited := s.commit.clone()
 	if err := edit(&edited); err != nil {
 		return GiveUp(err)
 	}
 	if s.isAcked.Load() && edited.hasSuccessors() {
 		return GiveUp(ownAckError(j))
 	}
-	s.commit = edited
+	s.commit = &edited
 	return nil
 }
 
@@ -99,9 +114,9 @@ func (s *staging) seal() commit {
 	defer s.mu.Unlock()
 	s.isSealed = true
 	if s.isRunOpen {
-		return *s.beforeRuns
+		return s.beforeRuns.clone()
 	}
-	return s.commit
+	return s.commit.clone()
 }
 
 // jobPush is the JSON of a transaction step that pushes one job, without its verb and its stack.

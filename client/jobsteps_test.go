@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -139,14 +141,24 @@ func TestFollowUpLimits(t *testing.T) {
 		r.expectSize("next", 300)
 		r.expectSize("last", 1)
 		refuses("a late call", next.EnqueueOnAck(ended.Load(), "", none))
+		refuses("no job", next.EnqueueOnAck(nil, "", none))
+		refuses("invalid options", next.EnqueueOnAck(new(client.Job), "", client.EnqueueOptions{Keep: 1}))
+		refuses("no stack", r.queue("").EnqueueOnAck(new(client.Job), "", none))
 		kept := client.EnqueueOptions{Unique: "x", Keep: time.Hour}
-		for _, parts := range [][]string{{"a", "a"}, {""}, {strings.Repeat("a", 500)}} {
+		for _, parts := range [][]string{
+			{"a", "b", "a"}, {""}, {strings.Repeat("a", 484)}, pipeNames(client.MaxParts + 1),
+		} {
 			_, err := next.EnqueueWhen(ctx, parts, "", kept)
-			refuses(fmt.Sprint(parts), err)
+			refuses(fmt.Sprintf("%.20s", parts[:1]), err)
 		}
 		_, err := next.EnqueueWhen(ctx, []string{"a"}, "", client.EnqueueOptions{Unique: "x"})
 		refuses("a wait without Keep", err)
-		for _, count := range []int{0, 124, 125, 128, 129} { // around the limit of steps
+		kept.Group = "g"
+		kept.First = true
+		_, err = next.EnqueueWhen(ctx, []string{"a"}, "", kept)
+		refuses("First with Group", err)
+		r.when(next, "x", strings.Repeat("a", 483))
+		for _, count := range []int{0, 124, 125, 128, 129, 1001} { // around the limit of steps
 			q := r.queue(fmt.Sprint("q", count))
 			r.when(q, "x", pipeNames(count)...)
 			if h, err := q.History(ctx, "x"); err != nil || len(h.Missing) != count {
@@ -184,19 +196,22 @@ func TestFirstInEachKindOfEnqueue(t *testing.T) {
 	})
 }
 
-// responder answers the first transactions in place of the node.
+// responder answers the first requests whose path has a prefix in place of the node.
 type responder struct {
 	http.RoundTripper
+	prefix string
 	status int
 	code   string
 	left   atomic.Int64
 }
 
 func (s *responder) RoundTrip(q *http.Request) (*http.Response, error) {
-	if q.URL.Path != "/v1/txn" || s.left.Add(-1) < 0 {
+	if !strings.HasPrefix(q.URL.Path, s.prefix) || s.left.Add(-1) < 0 {
 		return s.RoundTripper.RoundTrip(q)
 	}
-	q.Body.Close()
+	if q.Body != nil {
+		q.Body.Close()
+	}
 	response := httptest.NewRecorder()
 	response.Header().Set("Content-Type", "application/problem+json")
 	response.WriteHeader(s.status)
@@ -204,12 +219,16 @@ func (s *responder) RoundTrip(q *http.Request) (*http.Response, error) {
 	return response.Result(), nil
 }
 
+func (r *pipeRig) refuseOnce(prefix string, status int, code string) {
+	s := &responder{RoundTripper: r.newHTTP().Transport, prefix: prefix, status: status, code: code}
+	s.left.Store(1)
+	r.reconnect(client.Options{HTTP: &http.Client{Transport: s}})
+}
+
 func TestFollowUpWithRevokedTokenStopsWorker(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {
 		r.fill(r.queue("first"), "a")
-		revoked := &responder{RoundTripper: r.newHTTP().Transport, status: 401, code: "unauthenticated"}
-		revoked.left.Store(1)
-		r.reconnect(client.Options{HTTP: &http.Client{Transport: revoked}})
+		r.refuseOnce("/v1/txn", http.StatusUnauthorized, "unauthenticated")
 		err := r.queue("first").Work(r.Context(), func(_ context.Context, v string, j *client.Job) error {
 			return r.queue("next").EnqueueOnAck(j, v, client.EnqueueOptions{})
 		}, client.WorkOptions{Concurrency: 2, UntilEmpty: true})
@@ -251,6 +270,99 @@ func (s *requestSizer) RoundTrip(q *http.Request) (*http.Response, error) {
 	s.mu.Unlock()
 	return s.RoundTripper.RoundTrip(q)
 }
+
+// A transaction with too many steps would be refused, and its batch split.
+func TestFollowUpsFitTheirTransactions(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		refusals := &refusalCounter{RoundTripper: r.newHTTP().Transport}
+		r.reconnect(client.Options{HTTP: &http.Client{Transport: refusals}})
+		first, sum := r.queue("first"), r.queue("sum")
+		r.fill(first, pipeNames(400)...)
+		r.when(sum, "all", pipeNames(200)...)
+		r.drain(first, client.WorkOptions{Concurrency: 130, History: time.Hour}, func(v string, j *client.Job) error {
+			time.Sleep(time.Second)
+			if number, _ := strconv.Atoi(v); number < 200 {
+				r.check(sum.Arrive(j, "all", v))
+			}
+			return r.queue("next").EnqueueOnAck(j, v, client.EnqueueOptions{})
+		})
+		r.expectSize("sum", 1)
+		if r.expectSize("next", 400); refusals.count.Load() > 0 {
+			r.Error(refusals.count.Load(), "transactions were refused")
+		}
+	})
+}
+
+func TestFollowUpAfterJobHasEnded(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		var ended *client.Job
+		r.fill(r.queue("first"), "a")
+		r.drain(r.queue("first"), client.WorkOptions{}, func(_ string, j *client.Job) error {
+			ended = j
+			return nil
+		})
+		if err := r.queue("next").EnqueueOnAck(ended, "", client.EnqueueOptions{}); !client.IsGiveUp(err) {
+			r.Error("the follow-up is lost in silence:", err)
+		}
+	})
+}
+
+// A job whose lease ends while it waits for space commits nothing, and its next delivery does.
+func TestFollowUpLosesLeaseAtTheQuota(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		first := r.queue("first")
+		r.fill(first, "a")
+		r.reachQuota()
+		r.drain(first, client.WorkOptions{}, func(_ string, j *client.Job) error {
+			if j.Deliveries == 1 {
+				time.AfterFunc(10*time.Second, func() {
+					_, err := r.admin.Nack(r.Context(), j.Stack, j.Lease, client.WriteOptions{})
+					r.check(err)
+					r.setQuota(100 << 20)
+				})
+			}
+			return r.queue("next").EnqueueOnAck(j, strings.Repeat("x", 500<<10), client.EnqueueOptions{})
+		})
+		if r.expectSize("next", 1); r.reported("may run again") != 1 {
+			r.Error(r.reports)
+		}
+	})
+}
+
+// One node without space must not cost a result.
+func TestFollowUpRecordPassesOneFullNode(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		first := r.queue("first")
+		r.fill(first, "a")
+		full := &responder{
+			RoundTripper: r.newHTTP().Transport, prefix: "/v1/txn", status: http.StatusTooManyRequests,
+			code: "no_space",
+		}
+		full.left.Store(math.MaxInt64)
+		sound := r.newHTTP().Transport
+		route := roundTripFunc(func(q *http.Request) (*http.Response, error) {
+			if path, isFull := strings.CutPrefix(q.URL.Path, "/full"); isFull {
+				q = q.Clone(q.Context())
+				q.URL.Path = path
+				return full.RoundTrip(q)
+			}
+			return sound.RoundTrip(q)
+		})
+		r.reconnect(client.Options{
+			Endpoints: []string{rigAddress + "/full", rigAddress}, HTTP: &http.Client{Transport: route},
+		})
+		r.drain(r.queue("first"), client.WorkOptions{History: time.Hour}, func(v string, j *client.Job) error {
+			return j.SetResult(v)
+		})
+		if r.expectResult(first, "a", "a"); full.left.Load() == math.MaxInt64 {
+			r.Error("the full node was not asked")
+		}
+	})
+}
+
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(q *http.Request) (*http.Response, error) { return f(q) }
 
 func TestFollowUpsShareRequestsOfBoundedSize(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {

@@ -76,7 +76,7 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 			"printable UTF-8, without double quotes or backslashes.", MaxLabelBytes))
 	}
 	if o.OnError == nil {
-		o.OnError = c.lockLogger(ctx, name)
+		o.OnError = c.retryLogger(ctx, "lock", "the wait for the lock", name)
 	}
 	waiting, trying := ctx, ctx
 	if o.Wait != 0 {

@@ -34,7 +34,9 @@ func withPipeRig(t *testing.T, test func(*pipeRig)) {
 func (r *pipeRig) queue(name string) pipeJobs { return client.NewJobs[string](r.c, name) }
 
 func (r *pipeRig) reconnect(o client.Options) {
-	o.Endpoints = []string{rigAddress}
+	if o.Endpoints == nil {
+		o.Endpoints = []string{rigAddress}
+	}
 	o.Fixed = true
 	if o.HTTP == nil {
 		o.HTTP = r.newHTTP()

@@ -50,14 +50,15 @@ func (w *worker) reportRetry(err error) {
 	}
 }
 
-// lockLogger returns the default of LockOptions.OnError.
-func (c *Client) lockLogger(ctx context.Context, name string) func(error) {
+// retryLogger returns the default OnError of a lock or a watch, which kind selects. The message
+// begins with subject and name.
+func (c *Client) retryLogger(ctx context.Context, kind, subject, name string) func(error) {
 	var lastNotice time.Time
 	return func(err error) {
 		if time.Since(lastNotice) >= outageNotice {
 			lastNotice = time.Now()
-			err = fmt.Errorf("the wait for the lock %q keeps retrying: %w", name, err)
-			c.log(ctx, "lock error", err, slog.String("lock", name))
+			err = fmt.Errorf("%s %q keeps retrying: %w", subject, name, err)
+			c.log(ctx, kind+" error", err, slog.String(kind, name))
 		}
 	}
 }

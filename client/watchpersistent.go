@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 )
@@ -19,7 +18,7 @@ func (w *watch) persist(ctx context.Context) error {
 	w.known = map[string]bool{}
 	onError := w.options.OnError
 	if onError == nil {
-		onError = w.client.watchLogger(ctx, cmp.Or(w.options.Key, w.options.Prefix))
+		onError = w.client.retryLogger(ctx, "watch", "the watch of", cmp.Or(w.options.Key, w.options.Prefix))
 	}
 	var reporting sync.Mutex // a listing and its stream of changes can fail at the same time
 	w.options.OnError = func(err error) {
@@ -73,18 +72,6 @@ func readThroughOutages[T any](
 		return read(ctx) // which fails at once with the context's error, and not with the outage's
 	}
 	return result, err
-}
-
-// watchLogger returns the default of WatchOptions.OnError. name is the watched key or prefix.
-func (c *Client) watchLogger(ctx context.Context, name string) func(error) {
-	var lastNotice time.Time
-	return func(err error) {
-		if time.Since(lastNotice) >= outageNotice {
-			lastNotice = time.Now()
-			err = fmt.Errorf("the watch of %q keeps retrying: %w", name, err)
-			c.log(ctx, "watch error", err, slog.String("watch", name))
-		}
-	}
 }
 
 func silentStream(endpoint string, timeout time.Duration) *Error {

@@ -82,9 +82,6 @@ func (r jobResult) fitsRefill() bool {
 // appendCommit appends the transaction steps of r's commit, except those of its arrival. The record
 // lasts for at least minTTL.
 func (r jobResult) appendCommit(steps []any, minTTL time.Duration) []any {
-	if r.commit == nil {
-		return steps
-	}
 	for i := range r.commit.pushes {
 		steps = append(steps, &r.commit.pushes[i])
 	}
@@ -117,6 +114,9 @@ func chunkResults(batch []jobResult, resultLimit, stepLimit int) (chunks [][]job
 // planTransactions divides a batch into transactions of at most resultLimit results. In each,
 // either all results arrive at one fan-in, or none arrives.
 func planTransactions(batch []jobResult, resultLimit int) [][]jobResult {
+	if !slices.ContainsFunc(batch, jobResult.hasArrival) {
+		return chunkResults(batch, resultLimit, maxSteps)
+	}
 	var plain []jobResult
 	arrivals := map[fanInName][]jobResult{}
 	for _, r := range batch {

@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/client"
 )
 
-// refusalCounter counts the responses that report an ended lease.
+// refusalCounter counts the transactions that a node refuses.
 type refusalCounter struct {
 	http.RoundTripper
 	count atomic.Int64
@@ -19,7 +19,7 @@ type refusalCounter struct {
 
 func (c *refusalCounter) RoundTrip(q *http.Request) (*http.Response, error) {
 	response, err := c.RoundTripper.RoundTrip(q)
-	if err == nil && response.StatusCode == http.StatusGone {
+	if err == nil && q.URL.Path == "/v1/txn" && response.StatusCode != http.StatusOK {
 		c.count.Add(1)
 	}
 	return response, err

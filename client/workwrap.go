@@ -1,9 +1,6 @@
 package client
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // callFunction runs the job's function, inside Options.Wrap if that is set.
 func (w *worker) callFunction(ctx context.Context, j *Job) error {
@@ -30,11 +27,11 @@ func (w *worker) callFunction(ctx context.Context, j *Job) error {
 func (s *staging) beginRun() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.beforeRuns == nil {
-		s.commit.pushes = slices.Clip(s.commit.pushes) // each run appends to a copy
-		s.beforeRuns = new(s.commit)
+	if !s.hasRun {
+		s.hasRun = true
+		s.beforeRuns = s.commit
 	}
-	s.commit = *s.beforeRuns
+	s.commit = s.beforeRuns
 	s.isRunOpen = true
 }
 
@@ -42,7 +39,7 @@ func (s *staging) endRun(succeeded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !succeeded {
-		s.commit = *s.beforeRuns
+		s.commit = s.beforeRuns
 	}
 	s.isRunOpen = false
 }

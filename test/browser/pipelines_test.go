@@ -125,6 +125,7 @@ func TestPipelineCard(t *testing.T) {
 	})
 	run("expired", func(q cardQueue) {
 		const counter = ".when/o-1/0123456789abcdef"
+		put(q, ".runs/o-1@done", `{"job":1,"delivery":1}`) // of an earlier job
 		put(q, ".when/o-1", `{"id":"0123456789abcdef","parts":2,"push":{"value":"1"},"alarm":"o-1#x"}`)
 		put(q, counter+"/stock", "")
 		q.postTo("v1/stacks/"+q.name+".dead/push", fields{"values": []string{"1"}, "unique": "o-1#x"})
@@ -133,6 +134,8 @@ func TestPipelineCard(t *testing.T) {
 		q.press(".found", "Delete")
 		q.press("#question", "Delete the job")
 		q.shows(".found", `^o-1 was removed.*did not arrive:\s+stock`)
+		put(q, ".runs/o-1@done", `{"job":3,"delivery":1}`) // as after a requeue
+		q.shows(".found", `^o-1 is done.*did not arrive:\s+stock`)
 	})
 	run("malformed", func(q cardQueue) {
 		q.push("x", 1, nil)

@@ -34,6 +34,7 @@ func TestPipelineRules(t *testing.T) {
 		{name: "quota", run: waitForSpace},
 		{name: "failed runs", run: recordFailedRuns},
 		{name: "fan-in across languages", run: arriveAcrossLanguages},
+		{name: "requeued wait", run: requeueWait},
 		{name: "abandoned wait", run: abandonWait},
 		{name: "deleted dead letters", run: deleteAlarms},
 		{name: "refused steps", run: refuseSteps, isLimited: true},
@@ -204,6 +205,23 @@ func expireWait(s *shop, l language) {
 	s.run(jobsStack, "member", arrive(nextStack, "sum", "a"))
 	s.wantJobs(nextStack+".dead", 2)
 	s.wantWaiting("sum")
+}
+
+// After a wait has expired, only a success that is newer than the wait makes its job done.
+func requeueWait(s *shop, l language) {
+	s.startWorker(l, jobsStack)
+	put := func(key, value string) {
+		_, err := s.admin.Put(s.t.Context(), nextStack+key, []byte(value), client.PutOptions{})
+		must(s.t, err)
+	}
+	const success = `{"job":1,"delivery":1,"worker":"w","began":"2027-01-08T09:00:00Z",` +
+		`"ended":"2027-01-08T09:00:01Z"}`
+	put(".runs/sum@done", success)
+	put(".when/sum", `{"id":"0123456789abcdef","parts":1,"push":{"value":"1","keep_ms":1000}}`)
+	put(".when/sum/0123456789abcdef/a", "")
+	s.wantAnswers(`[["removed","a","ok 1"]]`, readHistory(nextStack, "sum"))
+	put(".runs/sum@done", success)
+	s.wantAnswers(`[["done","a","ok 1"]]`, readHistory(nextStack, "sum"))
 }
 
 func abandonWait(s *shop, l language) {

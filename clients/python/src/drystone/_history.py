@@ -126,30 +126,37 @@ def read_result(reader: Reader, stack: str, unique: str) -> Any:
     return run.result
 
 
-def read_runs(reader: Reader, stack: str, unique: str) -> list[Run]:
-    """Return the runs in the order of their commits, because the workers' clocks may differ."""
+def read_runs(reader: Reader, stack: str, unique: str) -> tuple[list[Run], int]:
+    """Return the runs, and the revision of the last one or 0.
+
+    They are in the order of their commits, because the workers' clocks may differ.
+    """
     prefix = runs_prefix(stack, unique)
     revisions = reader.list_suffixes(prefix) if may_have_runs(stack) else {}
     suffixes = sorted(filter(SUFFIX.fullmatch, revisions), key=revisions.__getitem__)
-    return [run for suffix in suffixes if (run := read_run(reader, prefix + suffix))]
+    runs = [run for suffix in suffixes if (run := read_run(reader, prefix + suffix))]
+    return runs, revisions[suffixes[-1]] if runs else 0
 
 
 def read_history(reader: Reader, stack: str, unique: str) -> History:
     """Read in the order in which a job advances, so that it cannot slip between two reads."""
     fan_in = find_waiting(reader, stack, unique)
-    missing = list(reader.list_suffixes(fan_in.marker(""))) if fan_in else []
+    missing = reader.list_suffixes(fan_in.marker("")) if fan_in else {}
     if fan_in and missing and reader.get(fan_in.counter) is not None:
         state: str | None = "pending"
     else:
         state = reader.find_state(stack, unique)
-    if state is None and fan_in:
-        state = "dead" if reader.find_state(fan_in.dead_letters, fan_in.alarm) else "removed"
-    runs = read_runs(reader, stack, unique)
-    if state is None and runs:
+    if state is None and fan_in and reader.find_state(fan_in.dead_letters, fan_in.alarm):
+        state = "dead"
+    runs, last_revision = read_runs(reader, stack, unique)
+    # A job that has run since its wait began was requeued from the dead letters.
+    if state is None and last_revision > max(missing.values(), default=0):
         state = "removed" if runs[-1].error else "done"
+    if state is None and fan_in:
+        state = "removed"
     if state is None:
         raise NoSuchJobError(
             f"{stack!r} has no job named {unique!r}; without keep or history, a finished job "
             "leaves no trace"
         )
-    return History(state, missing, runs)
+    return History(state, list(missing), runs)

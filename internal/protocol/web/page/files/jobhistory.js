@@ -20,8 +20,8 @@ import { maxPageRows } from "./scan.js";
  */
 
 /**
- * The parts that a job lacks. `count` and `leftMs` are missing once its wait has ended.
- * @typedef {{head:Record<string, any>, missing:string[], hasMore:boolean, count?:number, leftMs?:number}} Wait
+ * The parts that a job lacks. `began` is their revision. `count` and `leftMs` are missing once its wait has ended.
+ * @typedef {{head:Record<string, any>, missing:string[], hasMore:boolean, began:number, count?:number, leftMs?:number}} Wait
  */
 
 /**
@@ -78,7 +78,9 @@ async function readWait({ app, name }, unique) {
     .map((row) => row.name.slice(counterKey.length + 1));
   if (missing.length === 0) return null; // the last part has just arrived
   const count = counter && (Number(counter.value) || missing.length);
-  return { head, missing, hasMore: Boolean(body.next), count, leftMs: counter?.expires_in_ms };
+  const began = Number(String(rows.at(-1)?.revision).slice(1));
+  const leftMs = counter?.expires_in_ms;
+  return { head, missing, hasMore: Boolean(body.next), began, count, leftMs };
 }
 
 /** Lists the records of a job, oldest first. Workers' clocks may differ, so revisions give the order. @type {(p:Stack, unique:string)=>Promise<{key:string, revision:number}[]>} */
@@ -144,7 +146,9 @@ export async function readHistory(p, unique, previous) {
   }
   const { runs, hasOlderRuns } = await readRuns(p, unique, previous?.runs || []);
   if (!job && !wait && runs.length === 0) return null;
-  const isDone = !wait && runs.at(-1)?.key.endsWith("@done");
+  // A job that has run since its wait began was requeued from the dead letters.
+  const last = runs.at(-1);
+  const isDone = last?.key.endsWith("@done") && last.revision > (wait?.began ?? 0);
   const state = isPending ? "pending" : job?.state || (isDone ? "done" : "removed");
   return { state, job, wait, runs, hasOlderRuns };
 }
