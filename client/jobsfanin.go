@@ -98,6 +98,9 @@ func (n fanInName) checkParts(parts []string) error {
 // the job becomes a dead letter, and only a requeue runs it. For twice Keep, another call with this
 // name is a duplicate, so the call is safe to repeat after any error. Enqueued.Job is 0.
 //
+// The call is also a duplicate if another job has the name, or keeps it. If one does so when the
+// last part arrives, nothing is added, and that part's worker reports it.
+//
 // It returns ErrNotApplied for invalid options as EnqueueMany does, for more than MaxParts parts,
 // for a repeated part, and if the stack, the name and a part together exceed 488 bytes.
 //
@@ -116,31 +119,37 @@ func (q *Jobs[T]) EnqueueWhen(ctx context.Context, parts []string, value T, o En
 		return Enqueued{}, invalidOptions("EnqueueWhen requires Unique, and a Keep of at most five " +
 			"years, which is how long the job waits for its parts.")
 	}
+	f := fanIn{Parts: len(parts), Push: &push, name: fanInName{q.stack, o.Unique}}
 	if len(parts) == 0 {
+		earlier, err := q.client.getFanIn(ctx, f.name)
+		if err != nil || earlier.ID != "" {
+			return Enqueued{Duplicate: err == nil}, err
+		}
 		return q.Enqueue(ctx, value, o)
 	}
-	f := fanIn{Parts: len(parts), Push: &push, name: fanInName{q.stack, o.Unique}}
 	parts = slices.Sorted(slices.Values(parts))
 	if err := f.name.checkParts(parts); err != nil {
 		return Enqueued{}, err
 	}
 	// The ID is a digest, so that a repeated call overwrites the markers of an interrupted one.
 	f.ID = fmt.Sprintf("%x", sha256.Sum256(marshal([]any{push, parts})))[:fanInIDDigits]
-	if f.Alarm, err = q.client.chooseAlarm(ctx, f.name); err != nil {
+	other, err := q.Get(ctx, o.Unique)
+	if err != nil && !errors.Is(err, ErrNoSuchJob) {
 		return Enqueued{}, err
+	}
+	if other.State == JobDead || other.State == JobReserved {
+		f.Alarm = renameAlarm(o.Unique)
+	} else if other.State != "" { // the name is taken, so the last arrival would add nothing
+		return Enqueued{Meta: other.Meta, Duplicate: true}, nil
 	}
 	return q.client.createFanIn(ctx, &f, parts)
 }
 
-// chooseAlarm returns fanIn.Alarm. An old dead letter with the job's name would make the push of
-// the alarm a duplicate, so the alarm then gets a name of its own.
-func (c *Client) chooseAlarm(ctx context.Context, n fanInName) (string, error) {
-	_, err := c.GetJob(ctx, n.deadStack(), n.unique, ReadOptions{})
-	if errors.Is(err, ErrNoSuchJob) {
-		return "", nil
-	}
-	start := n.unique[:min(len(n.unique), MaxUniqueBytes-len("#")-alarmSuffixBytes)]
-	return strings.ToValidUTF8(start, "") + "#" + NewKey()[:alarmSuffixBytes], err
+// renameAlarm returns a name for the alarm of a job whose own name may be among the dead letters.
+// With that name, the push of the alarm would be a duplicate.
+func renameAlarm(unique string) string {
+	start := unique[:min(len(unique), MaxUniqueBytes-len("#")-alarmSuffixBytes)]
+	return strings.ToValidUTF8(start, "") + "#" + NewKey()[:alarmSuffixBytes]
 }
 
 // createFanIn writes the markers, and in its last transaction the rest. Until then, the fan-in does

@@ -2,10 +2,12 @@ package client_test
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -125,7 +127,7 @@ func TestFanInLateMembers(t *testing.T) {
 		}
 		requeue(mail, "late")
 		r.expectSize("mail", 3)
-		r.drain(mail, client.WorkOptions{History: time.Hour}, func(string, *client.Job) error { return nil })
+		r.drain(mail, client.WorkOptions{History: time.Hour}, succeed)
 		r.expectHistory(mail, "late", "done [b] 1")
 		r.skip(15 * pipeDay)
 		r.expectNoKeys()
@@ -205,7 +207,11 @@ func TestFanInBesideOldDeadLetter(t *testing.T) {
 			r.expectHistory(mail, name, "pending [a] 0")
 			r.skip(8 * pipeDay)
 			r.expectSize("mail.dead", dead+1)
-			r.expectHistory(mail, name, "dead [a] 0")
+			letters, err := r.c.ListDead(r.Context(), "mail", client.ListDeadOptions{Newest: true})
+			r.check(err)
+			if h := r.expectHistory(mail, name, "dead [a] 0"); h.Job != letters.Items[0].Job {
+				r.Error("History names an older dead letter:", h.Job)
+			}
 			r.skip(8 * pipeDay)
 		}
 		r.when(mail, name, "a")
@@ -251,7 +257,7 @@ func TestFanInCallsReportErrors(t *testing.T) {
 				r.Errorf("%s: %v", call, err)
 			}
 		}
-		for _, path := range []string{"/v1/stacks/mail.dead/job", "/v1/txn"} {
+		for _, path := range []string{"/v1/stacks/mail/job", "/v1/txn"} {
 			r.refuseOnce(path, http.StatusForbidden, "forbidden")
 			_, err := r.queue("mail").EnqueueWhen(ctx, pipeNames(200), "", o)
 			expectForbidden("EnqueueWhen at "+path, err)
@@ -271,9 +277,68 @@ func TestFanInCallsReportErrors(t *testing.T) {
 		r.skip(8 * pipeDay)
 		_, err = r.c.DeleteStack(ctx, "mail.dead", client.WriteOptions{})
 		r.check(err)
-		if h, err := r.queue("mail").History(ctx, "7"); h.State != client.JobRemoved || len(h.Missing) != 200 {
+		h, err := r.queue("mail").History(ctx, "7")
+		if h.State != client.JobRemoved || len(h.Missing) != 200 {
 			r.Error(h.State, len(h.Missing), err)
 		}
+	})
+}
+
+func TestFanInWithTakenName(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		r.when(mail, "before")
+		r.drain(mail, client.WorkOptions{}, succeed)
+		if !r.when(mail, "before", "a").Duplicate {
+			r.Error("the job was accepted, although its name is kept for another")
+		}
+		r.when(mail, "during", "a")
+		r.when(mail, "free", "a")
+		if !r.when(mail, "during").Duplicate {
+			r.Error("a call without parts has run the pending job early")
+		}
+		r.expectSize("mail", 0)
+		r.fill(mail, "during")
+		r.fill(members, "during", "free")
+		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, v, "a")
+		})
+		if r.expectSize("mail", 2); len(r.reports) != 1 || r.reported("another job has that name") != 1 {
+			r.Error(r.reports)
+		}
+	})
+}
+
+// The reply to the ack is lost, and the outage outlasts the cluster's memory of that request.
+func TestFanInAckThroughLongOutage(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		r.fill(r.queue("first"), "a")
+		r.when(r.queue("mail"), "7", "a", "b")
+		var outageEnd atomic.Int64
+		node := r.newHTTP().Transport
+		failing := roundTripFunc(func(q *http.Request) (*http.Response, error) {
+			if time.Now().UnixNano() < outageEnd.Load() {
+				return nil, io.ErrUnexpectedEOF
+			}
+			response, err := node.RoundTrip(q)
+			end := time.Now().Add(11 * time.Minute).UnixNano()
+			if err == nil && q.URL.Path == "/v1/txn" && outageEnd.CompareAndSwap(0, end) {
+				response.Body.Close()
+				return nil, io.ErrUnexpectedEOF
+			}
+			return response, err
+		})
+		r.reconnect(client.Options{HTTP: &http.Client{Transport: failing}})
+		o := client.WorkOptions{History: time.Hour}
+		r.drain(r.queue("first"), o, func(v string, j *client.Job) error {
+			return errors.Join(j.SetResult(v), r.queue("mail").Arrive(j, "7", v))
+		})
+		if r.reported("has not written") > 0 || r.reported("were written") != 1 {
+			r.Error(r.reports)
+		}
+		r.skip(pipeDay)
+		r.expectHistory(r.queue("mail"), "7", "pending [b] 0")
+		r.expectResult(r.queue("first"), "a", "a")
 	})
 }
 

@@ -121,13 +121,12 @@ func (q *Jobs[T]) History(ctx context.Context, unique string) (History, error) {
 	var notFound error
 	if h.State != JobPending {
 		status, err := q.Get(ctx, unique)
-		switch {
-		case err == nil:
-			h.JobStatus = status
-		case errors.Is(err, ErrNoSuchJob):
+		if errors.Is(err, ErrNoSuchJob) {
 			notFound = err
-		default:
+		} else if err != nil {
 			return History{}, err
+		} else if h.State != JobDead || status.State != JobDead { // an older letter may have the name
+			h.JobStatus = status
 		}
 	}
 	if h.Runs, err = q.client.listRuns(ctx, runsPrefix(q.stack, unique)); err != nil {

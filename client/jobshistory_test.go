@@ -106,7 +106,8 @@ func TestHistoryOfFailuresLeavesSpaceForLocks(t *testing.T) {
 			r.Fatal("the records have not used up their space")
 		}
 		for _, name := range pipeNames(60) {
-			_, err := r.c.Put(r.Context(), "lock/"+name, make([]byte, 100), client.PutOptions{TTL: time.Minute})
+			o := client.PutOptions{TTL: time.Minute}
+			_, err := r.c.Put(r.Context(), "lock/"+name, make([]byte, 100), o)
 			r.check(err)
 		}
 	})

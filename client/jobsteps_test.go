@@ -279,7 +279,8 @@ func TestFollowUpsFitTheirTransactions(t *testing.T) {
 		first, sum := r.queue("first"), r.queue("sum")
 		r.fill(first, pipeNames(400)...)
 		r.when(sum, "all", pipeNames(200)...)
-		r.drain(first, client.WorkOptions{Concurrency: 130, History: time.Hour}, func(v string, j *client.Job) error {
+		o := client.WorkOptions{Concurrency: 130, History: time.Hour}
+		r.drain(first, o, func(v string, j *client.Job) error {
 			time.Sleep(time.Second)
 			if number, _ := strconv.Atoi(v); number < 200 {
 				r.check(sum.Arrive(j, "all", v))
@@ -301,7 +302,8 @@ func TestFollowUpAfterJobHasEnded(t *testing.T) {
 			ended = j
 			return nil
 		})
-		if err := r.queue("next").EnqueueOnAck(ended, "", client.EnqueueOptions{}); !client.IsGiveUp(err) {
+		err := r.queue("next").EnqueueOnAck(ended, "", client.EnqueueOptions{})
+		if !client.IsGiveUp(err) {
 			r.Error("the follow-up is lost in silence:", err)
 		}
 	})
@@ -351,9 +353,8 @@ func TestFollowUpRecordPassesOneFullNode(t *testing.T) {
 		r.reconnect(client.Options{
 			Endpoints: []string{rigAddress + "/full", rigAddress}, HTTP: &http.Client{Transport: route},
 		})
-		r.drain(r.queue("first"), client.WorkOptions{History: time.Hour}, func(v string, j *client.Job) error {
-			return j.SetResult(v)
-		})
+		o := client.WorkOptions{History: time.Hour}
+		r.drain(r.queue("first"), o, func(v string, j *client.Job) error { return j.SetResult(v) })
 		if r.expectResult(first, "a", "a"); full.left.Load() == math.MaxInt64 {
 			r.Error("the full node was not asked")
 		}
@@ -369,7 +370,8 @@ func TestFollowUpsShareRequestsOfBoundedSize(t *testing.T) {
 		sizes := &requestSizer{RoundTripper: r.newHTTP().Transport}
 		r.reconnect(client.Options{HTTP: &http.Client{Transport: sizes}})
 		r.fill(r.queue("first"), pipeNames(40)...)
-		r.drain(r.queue("first"), client.WorkOptions{Concurrency: 40}, func(_ string, j *client.Job) error {
+		o := client.WorkOptions{Concurrency: 40}
+		r.drain(r.queue("first"), o, func(_ string, j *client.Job) error {
 			time.Sleep(time.Second)
 			return r.queue("next").EnqueueOnAck(j, strings.Repeat("x", 100<<10), client.EnqueueOptions{})
 		})

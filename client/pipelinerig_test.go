@@ -49,8 +49,12 @@ func (r *pipeRig) reconnect(o client.Options) {
 
 // drain works until the queue is empty.
 func (r *pipeRig) drain(q pipeJobs, o client.WorkOptions, do func(string, *client.Job) error) {
-	r.drainWithContext(q, o, func(_ context.Context, v string, j *client.Job) error { return do(v, j) })
+	r.drainWithContext(q, o, func(_ context.Context, v string, j *client.Job) error {
+		return do(v, j)
+	})
 }
+
+func succeed(string, *client.Job) error { return nil }
 
 func (r *pipeRig) drainWithContext(
 	q pipeJobs, o client.WorkOptions, do func(context.Context, string, *client.Job) error,

@@ -120,8 +120,9 @@ func TestWeeklyRefusesInvalidArguments(t *testing.T) {
 	defer c.Close()
 	do := func(context.Context, time.Time, *client.Job) error { return nil }
 	for _, s := range []client.Schedule{
-		client.Weekly(9, 0, time.UTC), client.Weekly(9, 0, time.UTC, 7), client.Weekly(9, 0, time.UTC, -1),
-		client.Weekly(24, 0, time.UTC, time.Sunday), client.Weekly(9, 0, nil, time.Saturday),
+		client.Weekly(9, 0, time.UTC), client.Weekly(9, 0, time.UTC, 7),
+		client.Weekly(9, 0, time.UTC, -1), client.Weekly(24, 0, time.UTC, time.Sunday),
+		client.Weekly(9, 0, nil, time.Saturday),
 	} {
 		err := c.Repeat(t.Context(), "reports", s, do, client.WorkOptions{})
 		if !errors.Is(err, client.ErrNotApplied) || !strings.Contains(err.Error(), "Weekly") {

@@ -18,7 +18,8 @@ func (w *watch) persist(ctx context.Context) error {
 	w.known = map[string]bool{}
 	onError := w.options.OnError
 	if onError == nil {
-		onError = w.client.retryLogger(ctx, "watch", "the watch of", cmp.Or(w.options.Key, w.options.Prefix))
+		name := cmp.Or(w.options.Key, w.options.Prefix)
+		onError = w.client.retryLogger(ctx, "watch", "the watch of", name)
 	}
 	var reporting sync.Mutex // a listing and its stream of changes can fail at the same time
 	w.options.OnError = func(err error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +15,6 @@ import (
 // handles the commits that the cluster refuses.
 
 const (
-	// releaseSteps is how many steps the last arrival adds to its transaction.
-	releaseSteps = 5
 	// maxCommitBytes bounds the values in a transaction of several results, so that it crosses a
 	// narrow link within its timeout.
 	maxCommitBytes = 256 << 10
@@ -148,60 +145,37 @@ func inParallel(count int, do func(int)) {
 	all.Wait()
 }
 
-// arrivalCall returns the transaction for results that all arrive at one fan-in. That transaction
-// fails with no_such_key if a part has already arrived, or if the fan-in has ended since its head
-// was read.
-func (w *worker) arrivalCall(ctx context.Context, batch []jobResult) (call, error) {
-	var f fanIn
-	err := retry(ctx, w.reportRetry, func(WriteOptions) (err error) {
-		f, err = w.client.getFanIn(ctx, batch[0].commit.arrival.to)
-		return err
-	})
-	if err != nil {
-		return call{}, err
-	}
-	if f.Push == nil {
-		return call{}, errNotAwaited
-	}
-	both := resultSteps(batch, f.ttl) // the pending job may need the results
-	for _, r := range batch {
-		both = append(both, Fields{"do": "delete", "key": f.markerKey(r.commit.arrival.part)})
-	}
-	var release []any
-	for _, step := range f.endSteps() {
-		release = append(release, step)
-	}
-	released := fanIn{ID: f.ID, Parts: f.Parts}
-	release = append(release, f.Push.stepFor(f.name.stack),
-		putStep(f.name.headKey(), marshalValue(released), f.ttl))
-	countDown := []any{
-		// The get fails if the counter has expired. The incr would create it again, without a TTL.
-		Fields{"do": "get", "key": f.counterKey()},
-		Fields{"do": "incr", "key": f.counterKey(), "by": -len(batch)},
-	}
-	return postJSON("/v1/txn", map[string][]any{
-		"if":   {Fields{"key": f.counterKey(), "value": strconv.Itoa(len(batch))}},
-		"then": slices.Concat(both, release),
-		"else": slices.Concat(both, countDown),
-	}), nil
-}
-
 // writeBatch makes one call with a transaction of results. If that has a commit, the call does not
 // wait for space, which would stall all the worker's acks, and returns errNoSpace instead. A single
 // node may lack space too, so writeBatch first asks a majority of the endpoints.
-func (w *worker) writeBatch(ctx context.Context, k call, o WriteOptions, out any) error {
+func (w *worker) writeBatch(
+	ctx context.Context, batch []jobResult, k call, o WriteOptions, out any,
+) error {
+	k.failsAtQuota = slices.ContainsFunc(batch, jobResult.hasCommit)
 	for refusals := 1; ; refusals++ {
 		_, err := w.client.write(ctx, k, o, out)
 		e, ok := errors.AsType[*Error](err)
-		if !ok || !k.failsAtQuota || cmp.Or(e.masked, e).Code != codeNoSpace {
+		if !ok || !k.failsAtQuota {
+			return err
+		}
+		if e.Outcome == OutcomeUnknown {
+			noteUnknownOutcome(batch)
+			o.Key = e.RequestID
+		}
+		if cmp.Or(e.masked, e).Code != codeNoSpace {
 			return err
 		}
 		if refusals > w.client.pool.size()/2 {
 			return errNoSpace // an earlier attempt may yet be applied, but only one ack can be
 		}
-		if e.Outcome == OutcomeUnknown {
-			o.Key = e.RequestID
-		}
 		w.client.pool.turnFrom(e.source)
+	}
+}
+
+func noteUnknownOutcome(batch []jobResult) {
+	for _, r := range batch {
+		if r.hasCommit() {
+			r.commit.job.staged.mayBeCommitted.Store(true)
+		}
 	}
 }

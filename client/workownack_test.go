@@ -78,7 +78,8 @@ func TestOwnAckLookalikes(t *testing.T) {
 		r.fill(first, "a")
 		r.fill(r.queue("other"), "b", "c")
 		runs := 0
-		r.drainWithContext(first, client.WorkOptions{}, func(ctx context.Context, v string, j *client.Job) error {
+		var o client.WorkOptions
+		r.drainWithContext(first, o, func(ctx context.Context, v string, j *client.Job) error {
 			runs++
 			for _, ack := range []string{"Ack", "Then"} {
 				other, err := r.c.Reserve(ctx, "other", client.ReserveOptions{})

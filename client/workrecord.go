@@ -22,7 +22,7 @@ const (
 	maxHistoryStackBytes = maxNameBytes - len(".runs/@") - MaxUniqueBytes - maxLeaseDigits
 	maxLeaseDigits       = 20
 	// minRecordBytes is the size from which the store regards a value as long. At the quota, long
-	// values may use only half of the small reserve, so the records of failures cannot crowd out locks.
+	// values may use only half of the small reserve, so records cannot crowd out locks.
 	minRecordBytes = 129
 )
 

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 )
@@ -170,7 +169,7 @@ func (w *worker) sendRefill(ctx context.Context, acks []jobResult) ([]ReservedIt
 	k := w.refillCall(acks)
 	k.transfer = &transfer
 	send := func(ctx context.Context, o WriteOptions) error {
-		err := w.writeBatch(ctx, k, o, &reply)
+		err := w.writeBatch(ctx, acks, k, o, &reply)
 		if w.abandonsSlowReply(len(acks), err) || isCutShort(err) && w.stopping() {
 			return nil // the reply began with status 200, so the acknowledgements were applied
 		}
@@ -191,7 +190,6 @@ func (w *worker) refillCall(acks []jobResult) call {
 	reserve.Stacks, reserve.NameEncoding = encodeStacks(w.stacks)
 	k := stepsCall(append(resultSteps(acks, 0), reserve))
 	k.headers = o.headers()
-	k.failsAtQuota = slices.ContainsFunc(acks, jobResult.hasCommit)
 	return k
 }
 

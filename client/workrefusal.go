@@ -42,6 +42,11 @@ func isRefusal(err error) bool {
 func (w *worker) handleCommitReply(ctx context.Context, r jobResult, err error) {
 	c := *r.commit
 	switch {
+	case isAcknowledged(err) && c.job.staged.mayBeCommitted.Load():
+		if c.hasSuccessors() {
+			w.reportResult(r, fmt.Errorf("%v is acknowledged, although no reply has confirmed it; its "+
+				"follow-ups and its part were written, unless the job acknowledges itself", r))
+		}
 	case isAcknowledged(err) && r.outcome == jobDone:
 		if c.hasSuccessors() {
 			w.reportLostSuccessors(r)
@@ -71,6 +76,7 @@ func (w *worker) handleCommitReply(ctx context.Context, r jobResult, err error) 
 // sendReduced sends r again with a smaller commit. It reports notice, unless that is nil or the
 // lease has ended, in which case the job's next delivery decides.
 func (w *worker) sendReduced(ctx context.Context, r jobResult, c commit, notice error) {
+	c.job = r.commit.job
 	r.commit = nil
 	if c.record != nil || c.hasSuccessors() {
 		r.commit = &c

@@ -22,12 +22,13 @@ const (
 // counterPattern matches the key of a counter. Its groups are the key of the head, and the ID.
 var counterPattern = regexp.MustCompile(`(?s)^(.*)/([0-9a-f]{16})$`)
 
-// mayHaveAlarms reports whether a queue has an alarm, or any key of a fan-in. The keys outlive the
-// alarms, so the result stays true on a busy queue that is briefly without a pending job.
+// mayHaveAlarms reports whether a queue has any key of a fan-in. The keys outlive the alarms, so
+// the result stays true on a busy queue that is briefly without a pending job. If the token does
+// not cover those keys, any delayed item of QUEUE.dead may be an alarm.
 func mayHaveAlarms(ctx context.Context, cl *client.Client, queue string) (bool, error) {
-	page, err := listFanInKeys(ctx, cl, queue, client.ListOptions{Limit: 1})
-	if err != nil || len(page.Keys) > 0 {
-		return true, err
+	page, err := cl.ListKeys(ctx, client.ListOptions{Prefix: queue + fanInSuffix, Limit: 1})
+	if !isRefusal(err) {
+		return len(page.Keys) > 0, err
 	}
 	stack, _, err := cl.GetStack(ctx, queue+deadSuffix, client.ReadOptions{})
 	if isRefusal(err) {

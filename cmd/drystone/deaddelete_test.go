@@ -123,6 +123,13 @@ func TestDeleteDeadKeepsAlarms(t *testing.T) {
 	r.run(`txn {"then":[{"do":"delete","stack":"q.dead"}]}`, cli.ExitOK, "has deleted 1 alarm")
 }
 
+// A worker of the dead letters leaves delayed items, which are no alarms.
+func TestDeleteDeadWithRetries(t *testing.T) {
+	r := newDeadRig(t)
+	r.run("push q.dead retry --delay 1h", cli.ExitOK, "")
+	r.run("stack delete q.dead", cli.ExitOK, `stack "q.dead" was deleted`)
+}
+
 // A busy queue is without an alarm at some moments, but still has the keys of earlier fan-ins.
 func TestDeleteDeadBetweenTwoFanIns(t *testing.T) {
 	r := newDeadRig(t)

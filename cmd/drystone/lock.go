@@ -168,6 +168,8 @@ func acquireFailure(name string, err error) error {
 	case errors.Is(err, client.ErrUnknown):
 		return cli.Errorf("lock %q was not acquired: %s", name, strings.TrimSuffix(e.Detail, ".")).
 			WithNext("The command did not run. Retry when the cluster is available.")
+	case e != nil && e.Code == "bad_request" && e.Status == 0: // the client has refused --label
+		return cli.Usagef("invalid --label: %s", strings.TrimSuffix(e.Detail, "."))
 	}
 	return err
 }

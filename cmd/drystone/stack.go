@@ -60,9 +60,9 @@ func newStackDelete(g *cli.Globals) *cobra.Command {
 		Long: `Delete a stack and all its items.
 
 A dead-letter stack NAME.dead also holds the alarms of the jobs of NAME that
-wait for parts. If it has delayed items, or a key begins with NAME.when/, the
-stack stays, and only its dead letters are deleted. That takes one request for
-each 10,000 jobs or 16 MiB, and --json prints "deleted":false and "removed".`,
+wait for parts. If a key begins with NAME.when/, the stack stays, and only its
+dead letters are deleted. That takes one request for each 10,000 jobs or 16 MiB,
+and --json prints "deleted":false and "removed".`,
 		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

@@ -35,6 +35,7 @@ func TestPipelineRules(t *testing.T) {
 		{name: "failed runs", run: recordFailedRuns},
 		{name: "fan-in across languages", run: arriveAcrossLanguages},
 		{name: "requeued wait", run: requeueWait},
+		{name: "taken name", run: waitUnderTakenName},
 		{name: "abandoned wait", run: abandonWait},
 		{name: "deleted dead letters", run: deleteAlarms},
 		{name: "refused steps", run: refuseSteps, isLimited: true},
@@ -222,6 +223,19 @@ func requeueWait(s *shop, l language) {
 	s.wantAnswers(`[["removed","a","ok 1"]]`, readHistory(nextStack, "sum"))
 	put(".runs/sum@done", success)
 	s.wantAnswers(`[["done","a","ok 1"]]`, readHistory(nextStack, "sum"))
+}
+
+// A wait under the name of another job does not vanish in silence, and none ends early.
+func waitUnderTakenName(s *shop, l language) {
+	w := s.startWorker(l, jobsStack)
+	s.wantAnswers(`[false,true,false,true]`, waitFor("before"), waitFor("before", "a"),
+		waitFor("during", "a"), waitFor("during"))
+	s.wantWaiting("before")
+	sameName := pushOptions{Unique: "during"}
+	s.run(jobsStack, "other", enqueueOnAck(nextStack, newScript("other"), sameName))
+	s.run(jobsStack, "member", arrive(nextStack, "during", "a"))
+	s.awaitReport(w, "member", "another job has that name")
+	s.wantWaiting("before", "other")
 }
 
 func abandonWait(s *shop, l language) {

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._cluster import Reply, Request, RequestError, log
-from ._fanin import FanIn, Step, head_key
+from ._fanin import FanIn, Step, head_key, is_release_duplicate
 from ._history import format_record
 from ._interrupt import sleep
 from ._keys import get_request, put_step
@@ -68,6 +68,7 @@ class Commit:
         with contextlib.suppress(RequestError):
             request = self.prepare([reserve], is_overdue)
             if request and (reply := self.write(request, give_up)):
+                self.log_reports()
                 return Reply(reply.body["results"][-1], reply.sent_at)
         return None
 
@@ -113,9 +114,10 @@ class Commit:
         head = self.slot.cluster.send(request, give_up)
         if head is None:
             return None
-        ttl_ms = head.body["expires_in_ms"]
-        self.record_ms = self.record_ms and max(self.record_ms, ttl_ms)  # for the waiting job
         fan_in = decode_waiting(arrival, head.body["value"])
+        # A proxy may have removed the header with the TTL.
+        ttl_ms = head.body["expires_in_ms"] or 2 * (fan_in.push or {}).get("keep_ms", 0)
+        self.record_ms = self.record_ms and max(self.record_ms, ttl_ms)  # for the waiting job
         return Request("/v1/txn", fan_in.arrive(arrival.part, ttl_ms, self.own_steps(), last))
 
     def own_steps(self) -> list[Step]:
@@ -139,6 +141,11 @@ class Commit:
             self.may_be_applied |= self.slot.may_be_applied
         if reply is None and self.slot.last_error and lacks_space():
             raise self.slot.last_error
+        if reply and self.steps.arrival and is_release_duplicate(reply.body):
+            self.reports.append(
+                f"is done, and {self.steps.arrival} was the last one, but that job was not added, "
+                "because another job has that name"
+            )
         return reply
 
     def drop_refused(self, error: RequestError) -> None:

@@ -114,6 +114,14 @@ class FanIn:
         return {"if": [is_last], "then": first + release + last, "else": first + count + last}
 
 
+def is_release_duplicate(reply: dict[str, Any]) -> bool:
+    """Report whether a transaction of FanIn.arrive has completed its fan-in, but added no job."""
+    results = reply["results"] if reply["succeeded"] else []
+    # The results of the cancel of the alarm and of the push are adjacent.
+    pushes = (push for cancel, push in zip(results, results[1:]) if "cancelled" in cancel)
+    return any(push.get("duplicate") for push in pushes)
+
+
 def check_part(stack: str, unique: str, part: object) -> str:
     """Return a part whose marker has a valid name, or raise TypeError or ValueError."""
     if not isinstance(part, str):
@@ -161,8 +169,11 @@ def create(
     fan_in = FanIn(stack, unique, digest, len(parts), push, alarm=unique)
     head = {"id": fan_in.id, "parts": fan_in.parts, "push": push}
     reader = Reader(cluster, "the job was not stored", retry_seconds)
+    other = reader.find_state(stack, unique)
+    if other not in (None, "dead", "reserved"):  # The last arrival would add nothing.
+        return False
     # Beside a dead letter of the same name, the alarm would be dropped as a duplicate.
-    if reader.find_state(fan_in.dead_letters, unique):
+    if other is not None:
         fan_in.alarm = rename_alarm(unique)
         head["alarm"] = fan_in.alarm
     alarm = {name: push[name] for name in ALARM_FIELDS if name in push}
@@ -192,11 +203,15 @@ def rename_alarm(unique: str) -> str:
     return unique.encode()[:MAX_UNIQUE_BYTES - len(suffix)].decode(errors="ignore") + suffix
 
 
-def find_waiting(reader: Reader, stack: str, unique: str) -> FanIn | None:
-    """Return the head of a fan-in whose job is not enqueued. Its wait may have expired."""
+def find_head(reader: Reader, stack: str, unique: str) -> FanIn | None:
     key = head_key(stack, unique)
     data = reader.get(key) if len(key.encode()) <= MAX_NAME_BYTES else None
-    fan_in = None if data is None else FanIn.decode(stack, unique, data)
+    return None if data is None else FanIn.decode(stack, unique, data)
+
+
+def find_waiting(reader: Reader, stack: str, unique: str) -> FanIn | None:
+    """Return the head of a fan-in whose job is not enqueued. Its wait may have expired."""
+    fan_in = find_head(reader, stack, unique)
     return fan_in if fan_in and fan_in.push is not None else None
 
 

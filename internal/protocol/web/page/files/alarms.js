@@ -34,7 +34,8 @@ async function mustStay(app, stack) {
   return (await read(stack)).body.delayed > 0;
 }
 
-const reason = "stays, because its queue stores the alarms of pending jobs in it.";
+const reason =
+  "stays, because its queue stores the alarms of pending jobs in it, whenever it has any.";
 
 /** Throws a Refusal if a stack must stay. @type {(app:App, stack:string)=>Promise<void>} */
 export async function checkNoAlarms(app, stack) {

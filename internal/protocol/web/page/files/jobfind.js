@@ -92,7 +92,7 @@ function advise({ kept, parked, paused }, job) {
   if (isKept(job)) return "Its name is kept, so a new push of it adds no job.";
   // The reply does not show whether a dead job's name is kept, so the card cannot offer to free it.
   if (job.state === "dead" && kept) {
-    return "If its name is kept, you can free the name here after you delete the job.";
+    return "It runs again only if you retry it. If its name is kept, you can free the name here after you delete the job.";
   }
   if (job.state !== "waiting") return "";
   const advice = [

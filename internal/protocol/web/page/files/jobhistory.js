@@ -141,8 +141,10 @@ export async function readHistory(p, unique, previous) {
   /** @type {NamedJob|null} */
   let job = null;
   if (!isPending) {
-    const { status, body } = await readNow(p.app, jobPath(p.name, unique), [404]);
-    job = status === 200 ? body : wait && (await readAlarm(p, unique, wait));
+    const { status, body } = await readNow(p.app, jobPath(p.name, unique), [404, 409]);
+    job = status === 200 ? body : null;
+    // An older dead letter may have the name of the job.
+    if (wait && (!job || job.state === "dead")) job = (await readAlarm(p, unique, wait)) || job;
   }
   const { runs, hasOlderRuns } = await readRuns(p, unique, previous?.runs || []);
   if (!job && !wait && runs.length === 0) return null;

@@ -94,7 +94,10 @@ function renderWait({ head, missing, hasMore, count, leftMs }) {
 export function JobHistory({ history: { job, wait, runs, hasOlderRuns } }) {
   // The store also has the errors that no worker has recorded, such as an expired lease.
   const error = !runs.some((run) => run.fields?.error === job?.error) && job?.error;
+  const last = runs.at(-1)?.fields;
+  const unrecorded = last?.delivery - runs.filter((run) => run.fields?.job === last?.job).length;
   return html`${error && errorText(error)}${wait && renderWait(wait)}
+    ${!hasOlderRuns && unrecorded > 0 && html`<small>${plural(unrecorded, "earlier run")} left no record, as after a crash.</small>`}
     ${hasOlderRuns && html`<small>Only ${runs.length} of its runs are shown.</small>`}
     ${
       runs.length > 0 &&

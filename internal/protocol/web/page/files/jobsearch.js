@@ -63,7 +63,7 @@ function Matches({ app, prefix, unique }) {
   return loaded(reply, (/** @type {Search} */ { matches, searched, isCut }) => [
     matches.map(renderMatch),
     html`<p class=${isCut ? "why" : "none"}>Found in ${matches.length} of ${plural(searched, "queue")}${prefix && " with this prefix"}.
-      ${" "}${isCut ? "The other queues were not searched: enter a longer prefix." : "A finished job is found only while its name or its history is kept."}</p>`,
+      ${" "}${isCut ? "The other queues were not searched: enter a longer prefix." : "The whole name must match. A finished job is found only while its name or its history is kept."}</p>`,
   ]);
 }
 
