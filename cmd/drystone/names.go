@@ -17,11 +17,12 @@ import (
 
 const quotedFlag = "quoted"
 
-// firstArgument returns the placeholder of a command's first argument, such as KEY.
+// firstArgument returns the placeholder of a command's first argument, such as KEY. The
+// argument may be optional or repeated.
 func firstArgument(c *cobra.Command) string {
 	_, first, _ := strings.Cut(c.Use, " ")
 	first, _, _ = strings.Cut(first, " ")
-	return strings.TrimSuffix(first, "...")
+	return strings.Trim(first, "[.]")
 }
 
 // countNames returns the number of leading arguments in args that are names. c must be a command
@@ -33,7 +34,7 @@ func countNames(c *cobra.Command, args []string) int {
 	case strings.HasSuffix(c.Use, "STACK..."), c.Name() == "job":
 		return len(args)
 	}
-	return 1
+	return min(1, len(args))
 }
 
 // addQuotedFlag adds --quoted to each command that takes or prints names.

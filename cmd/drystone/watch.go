@@ -36,8 +36,6 @@ on standard error, or with --json by the event "listed".`,
 			switch {
 			case len(args) == 0:
 				return nil
-			case args[0] == "": // an unset variable must not select all keys
-				return cli.Usagef("KEY is empty; leave it out to watch all keys")
 			case strings.HasSuffix(args[0], "/"): // a watch of that one key would probably stay silent
 				return cli.Usagef("%q looks like a prefix, but KEY selects one key; use --prefix", args[0])
 			case c.Flags().Changed("prefix"):
@@ -48,6 +46,9 @@ on standard error, or with --json by the event "listed".`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				o.Key = args[0]
+				if o.Key == "" { // an unset variable must not select all keys, even with --quoted
+					return cli.Usagef("KEY is empty; leave it out to watch all keys")
+				}
 			}
 			if c.Flags().Changed("after") && !afterForm.MatchString(o.After) {
 				return cli.Usagef("invalid --after %q: must be an event ID or a revision, such as 17 "+

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
@@ -18,14 +19,22 @@ func TestWatchKey(t *testing.T) {
 	wantWatch(t, "c/a", "put\tc/a\t1", "delete\tc/a", "put\tc/a\t4")
 }
 
+func TestWatchQuotedKey(t *testing.T) {
+	wantWatch(t, `--quoted "c/\x61"`, "put\tc/a\t1", "delete\tc/a", "put\tc/a\t4")
+}
+
+func TestWatchQuotedPrefix(t *testing.T) {
+	wantWatch(t, `--quoted --prefix="\x63/"`, "put\tc/a\t1", "delete\tc/a", "put\tc/a2\t3")
+}
+
 // wantWatch checks the first lines of kv watch --list. The keys change after the first line.
 func wantWatch(t *testing.T, selection string, wanted ...string) {
 	t.Parallel()
 	n := newMemoryNode(t, nil)
 	n.txn(`{"do":"put","key":"c/a","value":"1"},{"do":"put","key":"other","value":"2"}`)
 	ctx, cancel := context.WithTimeout(t.Context(), proc.Timeout)
-	c := exec.CommandContext(ctx, self(t), "--endpoints", n.url,
-		"kv", "watch", selection, "--list")
+	c := exec.CommandContext(ctx, self(t), "--endpoints", n.url, "kv", "watch", "--list")
+	c.Args = append(c.Args, strings.Fields(selection)...)
 	out, err := c.StdoutPipe()
 	if err == nil {
 		err = c.Start()
