@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,6 +67,79 @@ func TestWatchPersistentThroughOutage(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The caller may leave at any event around a gap. Go panics if the watch then yields another one.
+func TestWatchPersistentEndsAtAnyEvent(t *testing.T) {
+	all := []string{"put", "put", "listed", "gap", "delete", "delete", "listed"}
+	for count := 1; count <= len(all); count++ {
+		leave := func(m *trial) {
+			m.transact(putStep("k/a", "1"), putStep("k/b", "1"))
+			changed := make(chan struct{})
+			go func() {
+				defer close(changed)
+				m.sleepUntil(20 * time.Second)
+				m.transact(client.Fields{"do": "delete", "key": "k/a"})
+				m.transact(client.Fields{"do": "delete", "key": "k/b"})
+				m.flood()
+			}()
+			var got []string
+			o := client.WatchOptions{
+				Prefix: "k/", Persistent: true, MaxSilence: 5 * time.Second, OnError: func(error) {},
+			}
+			for e, err := range m.cutOff().Watch(m.Context(), o) {
+				m.check(err)
+				got = append(got, e.Type)
+				if len(got) == count {
+					break
+				}
+			}
+			<-changed
+			if !slices.Equal(got, all[:count]) {
+				m.Errorf("the events are %q, want %q", got, all[:count])
+			}
+		}
+		t.Run(fmt.Sprint(count), func(t *testing.T) { withTrial(t, 0, leave) })
+	}
+}
+
+// A key is listed even if more than a page of other keys sorts before it.
+func TestWatchListsKeyBehindOthers(t *testing.T) {
+	withTrial(t, 0, func(m *trial) {
+		for batch := range 11 {
+			var steps []client.Fields
+			for i := range 100 {
+				steps = append(steps, putStep(fmt.Sprint("a", batch*100+i), ""))
+			}
+			m.transact(steps...)
+		}
+		m.transact(putStep("k", "1"))
+		for e, err := range m.direct.Watch(m.Context(), client.WatchOptions{Key: "k", List: true}) {
+			if e.Key != "k" || err != nil {
+				m.Errorf("the first event is %+v, with %v", e, err)
+			}
+			break
+		}
+	})
+}
+
+func TestWatchHolderEnds(t *testing.T) {
+	withTrial(t, 0, func(m *trial) {
+		ctx, cancel := context.WithCancel(m.Context())
+		defer cancel()
+		holders := m.direct.WatchHolder(ctx, lockName, client.WatchHolderOptions{})
+		for range holders {
+			break
+		}
+		var last error
+		for _, err := range holders {
+			last = err
+			cancel()
+		}
+		if !errors.Is(last, context.Canceled) {
+			m.Errorf("the watch ends with %v", last)
+		}
+	})
 }
 
 // observeHolders records the holders of the lock, until the function that it returns is called.
