@@ -1,0 +1,103 @@
+/** The messages between a program's thread and the background thread. */
+import type { FanInName } from "./fanin.ts";
+import type { Push } from "./options.ts";
+
+/** The options of a worker, with their defaults filled in. 0 means none. */
+export interface WorkSpec {
+  stack: string;
+  concurrency: number;
+  leaseMs: number;
+  maxDeliveries: number;
+  backoffMs: number;
+  maxBackoffMs: number;
+  timeoutMs: number;
+  killAfterMs: number;
+  historyMs: number;
+  untilEmpty: boolean;
+  /** The memory of a Board with a seat for each job that may run at once. */
+  board: SharedArrayBuffer;
+}
+
+export interface LockSpec {
+  name: string;
+  label: string;
+  ttlMs: number;
+  /** Infinity for no limit. */
+  waitMs: number;
+  /** The memory of a Board with one seat. */
+  board: SharedArrayBuffer;
+}
+
+/** A job as a reserve returns it. */
+export interface Item {
+  job: number;
+  lease: number;
+  deliveries: number;
+  unique?: string;
+  value: string;
+  encoding?: string;
+}
+
+/** A job for the handler. */
+export interface Delivery extends Item {
+  seat: number;
+}
+
+/** A follow-up. */
+export interface StackPush extends Push {
+  stack: string;
+}
+
+export interface Arrival extends FanInName {
+  part: string;
+}
+
+/** What a handler has staged for its job's ack. */
+export interface Staged {
+  pushes: StackPush[];
+  arrival?: Arrival;
+  /** JSON. */
+  result?: string;
+}
+
+/** The end of a delivery. A job that is "returned" does not count its delivery. */
+export interface Result {
+  seat: number;
+  outcome: "done" | "failed" | "returned";
+  staged?: Staged | undefined;
+  /** The times of Date.now() for the record of a run. */
+  times?: [began: number, ended: number] | undefined;
+  error?: string;
+  delayMs?: number | undefined;
+  isDead?: boolean;
+}
+
+/** A RefusedError, which does not keep its class between threads. */
+export interface Refusal {
+  message: string;
+  code: string | undefined;
+}
+
+export type Command =
+  | { type: "work"; spec: WorkSpec }
+  | { type: "results"; results: Result[] }
+  | { type: "lock"; spec: LockSpec }
+  /** A worker takes no more jobs. A lock ends its wait, or is released. */
+  | { type: "stop" };
+
+export type Notice =
+  | { type: "jobs"; jobs: Delivery[] }
+  | { type: "acquired"; token: number; value: string }
+  /** A lease or lock has ended. An overdue job has failed, and the program must free its seat. */
+  | { type: "lost"; lease: number; reason: string; isOverdue: boolean }
+  | { type: "problem"; message: string }
+  | { type: "ended"; refusal?: Refusal | undefined };
+
+/** A message with the number of its worker or lock. */
+export type Addressed<T> = T & { task: number };
+
+/** Names a job for a log. */
+export function describeJob(stack: string, id: number, unique: string | undefined): string {
+  const name = unique === undefined ? "" : ` named ${JSON.stringify(unique)}`;
+  return `job ${id} of stack ${JSON.stringify(stack)}${name}`;
+}
