@@ -27,10 +27,9 @@ export function checkOptions(options: unknown, known: readonly string[]): void {
       throw invalid(`there is no option ${show(name)} here, only ${known.join(", ")}`);
     }
   }
-  if ("signal" in options && options.signal !== undefined) {
-    if (typeof options.signal?.aborted !== "boolean") {
-      throw invalid(`signal must be an AbortSignal, not ${show(options.signal)}`);
-    }
+  const { signal } = options as { signal?: Partial<AbortSignal> | null };
+  if (signal !== undefined && typeof signal?.aborted !== "boolean") {
+    throw invalid(`signal must be an AbortSignal, not ${show(signal)}`);
   }
 }
 
