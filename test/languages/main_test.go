@@ -1,7 +1,7 @@
-// Package languages tests programs in other languages against real nodes: the package in
-// clients/python, the worker in examples/python, the fetcher in clients/sidekiq, and clients that
-// are generated from /openapi.json. TestFaults holds them and Go's worker to the same promises. The
-// tests of pipelines run the clients of all languages on the same queues. The
+// Package languages tests programs in other languages against real nodes: the packages in
+// clients/python and clients/node, the worker in examples/python, the fetcher in clients/sidekiq,
+// and clients that are generated from /openapi.json. TestFaults holds Python's workers and Go's to
+// the same promises. The tests of pipelines, groups and locks run all languages side by side. The
 // generated clients and the long runs are nightly:
 //
 //	TEST_SLOW=1 TEST_NIGHTLY=1 go test ./test/languages -v -timeout 1h
@@ -24,7 +24,11 @@ func TestMain(m *testing.M) {
 		log.Fatal(runScriptWorker(os.Args[2:]))
 	}
 	slow.Overlap()
-	os.Exit(proc.Main(slow.Package(m)))
+	status := proc.Main(slow.Package(m))
+	if err := removeNodePackage(); err != nil {
+		log.Print(err)
+	}
+	os.Exit(status)
 }
 
 func TestSample(t *testing.T) { slow.Sample(t) }

@@ -1,0 +1,76 @@
+package languages
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
+)
+
+const nodeSources = "../../clients/node"
+
+// nodeBuild is the copy of the Node.js package that the tests of this process share.
+var nodeBuild struct {
+	once sync.Once
+	dir  string
+	err  error
+}
+
+// nodePackage returns the directory of the built Node.js package, with its node_modules and its
+// tests. A program below it can import "drystone". It is a copy, so that a build in the checkout
+// cannot disturb a test.
+func nodePackage(t *testing.T) string {
+	t.Helper()
+	slow.Needs(t, "node", "npm")
+	nodeBuild.once.Do(func() {
+		nodeBuild.dir, nodeBuild.err = os.MkdirTemp("", "drystone-node-")
+		if nodeBuild.err == nil {
+			nodeBuild.err = buildNodePackage(nodeBuild.dir)
+		}
+	})
+	must(t, nodeBuild.err)
+	return nodeBuild.dir
+}
+
+// removeNodePackage deletes the directory of nodePackage, if a test has asked for it.
+func removeNodePackage() error { return os.RemoveAll(nodeBuild.dir) }
+
+func buildNodePackage(dir string) error {
+	if err := copyNodeSources(dir); err != nil {
+		return err
+	}
+	// The package's script "prepare" builds it.
+	command := exec.Command("npm", "ci", "--include=dev", "--ignore-scripts=false",
+		"--prefer-offline", "--no-audit", "--no-fund")
+	command.Dir = dir
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", command, err, output)
+	}
+	return nil
+}
+
+// copyNodeSources copies clients/node to dir, without the files that npm and the build have written.
+// Because the test's own process reads the sources, Go's cache of results notices their changes.
+func copyNodeSources(dir string) error {
+	sources := os.DirFS(nodeSources)
+	return fs.WalkDir(sources, ".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case path == "node_modules" || path == "dist":
+			return fs.SkipDir
+		case entry.IsDir():
+			return os.MkdirAll(filepath.Join(dir, path), 0o755)
+		}
+		data, err := fs.ReadFile(sources, path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, path), data, 0o644)
+	})
+}
