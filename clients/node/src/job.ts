@@ -90,9 +90,10 @@ export class Job {
         throw invalid("a result needs a worker with historyMs, and a job with a unique name");
       }
       const result = stringifyExactly(value, "the result");
-      if (Buffer.byteLength(result) > maxResultBytes) {
+      const bytes = Buffer.byteLength(result);
+      if (bytes > maxResultBytes) {
         throw invalid(
-          `a result may have ${maxResultBytes} bytes: store a reference to larger data`,
+          `the result has ${bytes} bytes, more than ${maxResultBytes}: store a reference instead`,
         );
       }
       return { ...staged, result };

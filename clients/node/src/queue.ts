@@ -203,7 +203,9 @@ export class Queue<T = unknown> {
     checkJob(job).stage((staged) => {
       checkOptions(options, jobOptionNames);
       if (staged.pushes.length === maxFollowUps) {
-        throw invalid(`a job may have ${maxFollowUps} follow-ups: for more, call enqueueMany`);
+        throw invalid(
+          `a job may have at most ${maxFollowUps} follow-ups: for more, call enqueueMany`,
+        );
       }
       const push = { ...this.#toPush(value, options), stack: this.name };
       return { ...staged, pushes: [...staged.pushes, push] };
