@@ -134,13 +134,15 @@ func (q *Jobs[T]) EnqueueWhen(ctx context.Context, parts []string, value T, o En
 	// The ID is a digest, so that a repeated call overwrites the markers of an interrupted one.
 	f.ID = fmt.Sprintf("%x", sha256.Sum256(marshal([]any{push, parts})))[:fanInIDDigits]
 	other, err := q.Get(ctx, o.Unique)
-	if err != nil && !errors.Is(err, ErrNoSuchJob) {
-		return Enqueued{}, err
+	if errors.Is(err, ErrNoSuchJob) { // Get misses a dead letter that is leased or delayed
+		_, err = q.client.GetJob(ctx, f.name.deadStack(), o.Unique, ReadOptions{})
+	} else if err == nil && other.State != JobDead && other.State != JobReserved {
+		return Enqueued{Meta: other.Meta, Duplicate: true}, nil // the last arrival would add nothing
 	}
-	if other.State == JobDead || other.State == JobReserved {
+	if err == nil {
 		f.Alarm = renameAlarm(o.Unique)
-	} else if other.State != "" { // the name is taken, so the last arrival would add nothing
-		return Enqueued{Meta: other.Meta, Duplicate: true}, nil
+	} else if !errors.Is(err, ErrNoSuchJob) {
+		return Enqueued{}, err
 	}
 	return q.client.createFanIn(ctx, &f, parts)
 }

@@ -284,6 +284,26 @@ func TestFanInCallsReportErrors(t *testing.T) {
 	})
 }
 
+// A worker of the dead letters has postponed an older job of the name.
+func TestFanInBesideDelayedDeadLetter(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		mail, members := r.queue("mail"), r.queue("members")
+		for _, name := range []string{"expires", "completes"} {
+			o := client.EnqueueOptions{Unique: name, Delay: pipeDay}
+			_, err := r.queue("mail.dead").Enqueue(r.Context(), "old", o)
+			r.check(err)
+			r.when(mail, name, "a")
+		}
+		r.fill(members, "completes")
+		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
+			return mail.Arrive(j, v, "a")
+		})
+		r.skip(8 * pipeDay)
+		r.expectSize("mail", 1)
+		r.expectSize("mail.dead", 3) // both old letters, and the job that has expired
+	})
+}
+
 func TestFanInWithTakenName(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {
 		mail, members := r.queue("mail"), r.queue("members")
