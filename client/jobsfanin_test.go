@@ -329,26 +329,52 @@ func TestFanInWithTakenName(t *testing.T) {
 	})
 }
 
-// The reply to the ack is lost, and the outage outlasts the cluster's memory of that request.
+// loseReplyInLongOutage loses the reply to the next transaction, in an outage that outlasts the
+// cluster's memory of that request.
+func (r *pipeRig) loseReplyInLongOutage() {
+	var outageEnd atomic.Int64
+	node := r.newHTTP().Transport
+	failing := roundTripFunc(func(q *http.Request) (*http.Response, error) {
+		if time.Now().UnixNano() < outageEnd.Load() {
+			return nil, io.ErrUnexpectedEOF
+		}
+		response, err := node.RoundTrip(q)
+		end := time.Now().Add(11 * time.Minute).UnixNano()
+		if err == nil && q.URL.Path == "/v1/txn" && outageEnd.CompareAndSwap(0, end) {
+			response.Body.Close()
+			return nil, io.ErrUnexpectedEOF
+		}
+		return response, err
+	})
+	r.reconnect(client.Options{HTTP: &http.Client{Transport: failing}})
+}
+
+// The batch is split after the outage, and each of its jobs then finds the wait ended.
+func TestFanInLastBatchThroughLongOutage(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		parts := pipeNames(2)
+		r.fill(r.queue("first"), parts...)
+		r.when(r.queue("mail"), "7", parts...)
+		r.loseReplyInLongOutage()
+		var running sync.WaitGroup
+		running.Add(len(parts))
+		o := client.WorkOptions{Concurrency: len(parts)}
+		r.drain(r.queue("first"), o, func(v string, j *client.Job) error {
+			running.Done()
+			running.Wait()
+			return r.queue("mail").Arrive(j, "7", v)
+		})
+		if r.expectSize("mail", 1); r.reported("is ignored") > 0 {
+			r.Error(r.reports)
+		}
+	})
+}
+
 func TestFanInAckThroughLongOutage(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {
 		r.fill(r.queue("first"), "a")
 		r.when(r.queue("mail"), "7", "a", "b")
-		var outageEnd atomic.Int64
-		node := r.newHTTP().Transport
-		failing := roundTripFunc(func(q *http.Request) (*http.Response, error) {
-			if time.Now().UnixNano() < outageEnd.Load() {
-				return nil, io.ErrUnexpectedEOF
-			}
-			response, err := node.RoundTrip(q)
-			end := time.Now().Add(11 * time.Minute).UnixNano()
-			if err == nil && q.URL.Path == "/v1/txn" && outageEnd.CompareAndSwap(0, end) {
-				response.Body.Close()
-				return nil, io.ErrUnexpectedEOF
-			}
-			return response, err
-		})
-		r.reconnect(client.Options{HTTP: &http.Client{Transport: failing}})
+		r.loseReplyInLongOutage()
 		o := client.WorkOptions{History: time.Hour}
 		r.drain(r.queue("first"), o, func(v string, j *client.Job) error {
 			return errors.Join(j.SetResult(v), r.queue("mail").Arrive(j, "7", v))

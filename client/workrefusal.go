@@ -74,7 +74,7 @@ func (w *worker) handleCommitReply(ctx context.Context, r jobResult, err error) 
 }
 
 // sendReduced sends r again with a smaller commit. It reports notice, unless that is nil or the
-// lease has ended, in which case the job's next delivery decides.
+// lease has ended, in which case an earlier attempt or the job's next delivery decides.
 func (w *worker) sendReduced(ctx context.Context, r jobResult, c commit, notice error) {
 	c.job = r.commit.job
 	r.commit = nil
@@ -85,7 +85,8 @@ func (w *worker) sendReduced(ctx context.Context, r jobResult, c commit, notice 
 	if !r.isEmpty() {
 		err = w.writeResults(ctx, []jobResult{r})
 	}
-	if notice != nil && (!hasLeaseEnded(err) || isAcknowledged(err)) {
+	isAckedByJob := isAcknowledged(err) && !c.job.staged.mayBeCommitted.Load()
+	if notice != nil && (!hasLeaseEnded(err) || isAckedByJob) {
 		w.reportResult(r, notice)
 	}
 	w.handleBatchReply(ctx, []jobResult{r}, err)
