@@ -98,8 +98,9 @@ func (n fanInName) checkParts(parts []string) error {
 // the job becomes a dead letter, and only a requeue runs it. For twice Keep, another call with this
 // name is a duplicate, so the call is safe to repeat after any error. Enqueued.Job is 0.
 //
-// The call is also a duplicate if another job has the name, or keeps it. If one does so when the
-// last part arrives, nothing is added, and that part's worker reports it.
+// The call is also a duplicate if another job of that name is waiting or delayed, or is done and
+// keeps the name. If the name is taken when the last part arrives, as by a running or dead job
+// that keeps it, nothing is added, and that part's worker reports it.
 //
 // It returns ErrNotApplied for invalid options as EnqueueMany does, for more than MaxParts parts,
 // for a repeated part, and if the stack, the name and a part together exceed 488 bytes.
@@ -134,11 +135,14 @@ func (q *Jobs[T]) EnqueueWhen(ctx context.Context, parts []string, value T, o En
 	// The ID is a digest, so that a repeated call overwrites the markers of an interrupted one.
 	f.ID = fmt.Sprintf("%x", sha256.Sum256(marshal([]any{push, parts})))[:fanInIDDigits]
 	other, err := q.Get(ctx, o.Unique)
-	if errors.Is(err, ErrNoSuchJob) { // Get misses a dead letter that is leased or delayed
-		_, err = q.client.GetJob(ctx, f.name.deadStack(), o.Unique, ReadOptions{})
-	} else if err == nil && other.State != JobDead && other.State != JobReserved {
+	if err != nil && !errors.Is(err, ErrNoSuchJob) {
+		return Enqueued{}, err
+	}
+	if err == nil && other.State != JobDead && other.State != JobReserved {
 		return Enqueued{Meta: other.Meta, Duplicate: true}, nil // the last arrival would add nothing
 	}
+	// Get misses a dead letter that is leased or delayed, or that a running job hides.
+	_, err = q.client.GetJob(ctx, f.name.deadStack(), o.Unique, ReadOptions{})
 	if err == nil {
 		f.Alarm = renameAlarm(o.Unique)
 	} else if !errors.Is(err, ErrNoSuchJob) {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -323,7 +324,8 @@ func TestFanInWithTakenName(t *testing.T) {
 		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
 			return mail.Arrive(j, v, "a")
 		})
-		if r.expectSize("mail", 2); len(r.reports) != 1 || r.reported("another job has that name") != 1 {
+		if r.expectSize("mail", 2); len(r.reports) != 1 ||
+			r.reported(`"during" of stack "mail" was not added`) != 1 {
 			r.Error(r.reports)
 		}
 	})
@@ -349,6 +351,12 @@ func (r *pipeRig) loseReplyInLongOutage() {
 	r.reconnect(client.Options{HTTP: &http.Client{Transport: failing}})
 }
 
+// sleepToSharedEnd lets the running jobs end together, so that their results usually share a batch.
+func sleepToSharedEnd() {
+	const period = 10 * time.Second
+	time.Sleep(time.Until(time.Now().Add(time.Second).Truncate(period).Add(period)))
+}
+
 // The batch is split after the outage, and each of its jobs then finds the wait ended.
 func TestFanInLastBatchThroughLongOutage(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {
@@ -356,12 +364,9 @@ func TestFanInLastBatchThroughLongOutage(t *testing.T) {
 		r.fill(r.queue("first"), parts...)
 		r.when(r.queue("mail"), "7", parts...)
 		r.loseReplyInLongOutage()
-		var running sync.WaitGroup
-		running.Add(len(parts))
 		o := client.WorkOptions{Concurrency: len(parts)}
 		r.drain(r.queue("first"), o, func(v string, j *client.Job) error {
-			running.Done()
-			running.Wait()
+			sleepToSharedEnd()
 			return r.queue("mail").Arrive(j, "7", v)
 		})
 		if r.expectSize("mail", 1); r.reported("is ignored") > 0 {
@@ -385,6 +390,35 @@ func TestFanInAckThroughLongOutage(t *testing.T) {
 		r.skip(pipeDay)
 		r.expectHistory(r.queue("mail"), "7", "pending [b] 0")
 		r.expectResult(r.queue("first"), "a", "a")
+	})
+}
+
+// One batch has an arrival, a plain follow-up, and an ignored part whose follow-up is refused too.
+func TestFanInSharesBatchWithOtherResults(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		_, err := r.c.Put(r.Context(), "key", nil, client.PutOptions{})
+		r.check(err)
+		mail, members := r.queue("mail"), r.queue("members")
+		r.when(mail, "7", "0", "3", "6", "9")
+		r.fill(members, pipeNames(12)...)
+		var runs atomic.Int64
+		r.drain(members, client.WorkOptions{Concurrency: 12}, func(v string, j *client.Job) error {
+			runs.Add(1)
+			sleepToSharedEnd()
+			switch number, _ := strconv.Atoi(v); number % 3 {
+			case 0:
+				return mail.Arrive(j, "7", v)
+			case 1:
+				return r.queue("next").EnqueueOnAck(j, v, client.EnqueueOptions{})
+			}
+			return errors.Join(mail.Arrive(j, "unknown", v),
+				r.queue("key").EnqueueOnAck(j, v, client.EnqueueOptions{}))
+		})
+		r.expectSize("mail", 1)
+		r.expectSize("next", 4)
+		if r.expectSize("members.dead", 4); runs.Load() != 12 {
+			r.Error(runs.Load(), "runs")
+		}
 	})
 }
 

@@ -27,8 +27,6 @@ type Run struct {
 	Ended    time.Time       `json:"ended"`
 	Result   json.RawMessage `json:"result,omitempty"` // from Job.SetResult, or nil
 	Error    string          `json:"error,omitempty"`  // "" for a success
-
-	revision uint64 // of its key
 }
 
 // History is the result of Jobs.History.
@@ -132,8 +130,9 @@ func (q *Jobs[T]) History(ctx context.Context, unique string) (History, error) {
 	if h.Runs, err = q.client.listRuns(ctx, runsPrefix(q.stack, unique)); err != nil {
 		return History{}, err
 	}
-	// A job that has run since its wait began was requeued from the dead letters.
-	hasRun := len(h.Runs) > 0 && h.Runs[len(h.Runs)-1].revision > waitBegan
+	// IDs and revisions rise together. So a run of a job that is newer than the wait is that of its
+	// requeued dead letter, and any other belongs to an earlier job of the name.
+	hasRun := len(h.Runs) > 0 && h.Runs[len(h.Runs)-1].Job > waitBegan
 	switch {
 	case h.State != "":
 	case hasRun:
@@ -207,7 +206,6 @@ func (c *Client) listRuns(ctx context.Context, prefix string) ([]Run, error) {
 	var runs []Run
 	for i, err := range errs {
 		if err == nil {
-			found[i].revision = keys[i].revisionNumber()
 			runs = append(runs, found[i])
 		} else if !errors.Is(err, ErrNoSuchKey) { // a record may have expired since it was listed
 			return nil, err

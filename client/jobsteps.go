@@ -75,7 +75,7 @@ func (c *commit) clone() commit {
 type staging struct {
 	isUnrecorded bool        // the job has no unique name, or the worker keeps no history
 	isAcked      atomic.Bool // the job has acknowledged itself
-	// A transaction with the commit had an unknown outcome, so an ack may be the worker's own.
+	// A transaction with its successors had an unknown outcome, so an ack may be the worker's own.
 	mayBeCommitted atomic.Bool
 
 	mu       sync.Mutex

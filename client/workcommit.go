@@ -174,7 +174,7 @@ func (w *worker) writeBatch(
 
 func noteUnknownOutcome(batch []jobResult) {
 	for _, r := range batch {
-		if r.hasCommit() {
+		if r.commit.hasSuccessors() {
 			r.commit.job.staged.mayBeCommitted.Store(true)
 		}
 	}

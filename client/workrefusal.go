@@ -43,10 +43,8 @@ func (w *worker) handleCommitReply(ctx context.Context, r jobResult, err error) 
 	c := *r.commit
 	switch {
 	case isAcknowledged(err) && c.job.staged.mayBeCommitted.Load():
-		if c.hasSuccessors() {
-			w.reportResult(r, fmt.Errorf("%v is acknowledged, although no reply has confirmed it; its "+
-				"follow-ups and its part were written, unless the job acknowledges itself", r))
-		}
+		w.reportResult(r, fmt.Errorf("%v is acknowledged, although no reply has confirmed it; its "+
+			"follow-ups and its part were written, unless the job acknowledges itself", r))
 	case isAcknowledged(err) && r.outcome == jobDone:
 		if c.hasSuccessors() {
 			w.reportLostSuccessors(r)

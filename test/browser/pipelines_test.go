@@ -134,7 +134,7 @@ func TestPipelineCard(t *testing.T) {
 		q.press(".found", "Delete")
 		q.press("#question", "Delete the job")
 		q.shows(".found", `^o-1 was removed.*did not arrive:\s+stock`)
-		put(q, ".runs/o-1@done", `{"job":3,"delivery":1}`) // as after a requeue
+		put(q, ".runs/o-1@done", `{"job":1000000,"delivery":1}`) // as after a requeue
 		q.shows(".found", `^o-1 is done.*did not arrive:\s+stock`)
 	})
 	run("malformed", func(q cardQueue) {

@@ -208,7 +208,7 @@ func expireWait(s *shop, l language) {
 	s.wantWaiting("sum")
 }
 
-// After a wait has expired, only a success that is newer than the wait makes its job done.
+// After a wait has expired, only the success of a job that is newer than the wait makes it done.
 func requeueWait(s *shop, l language) {
 	s.startWorker(l, jobsStack)
 	put := func(key, value string) {
@@ -217,11 +217,11 @@ func requeueWait(s *shop, l language) {
 	}
 	const success = `{"job":1,"delivery":1,"worker":"w","began":"2027-01-08T09:00:00Z",` +
 		`"ended":"2027-01-08T09:00:01Z"}`
-	put(".runs/sum@done", success)
 	put(".when/sum", `{"id":"0123456789abcdef","parts":1,"push":{"value":"1","keep_ms":1000}}`)
 	put(".when/sum/0123456789abcdef/a", "")
-	s.wantAnswers(`[["removed","a","ok 1"]]`, readHistory(nextStack, "sum"))
 	put(".runs/sum@done", success)
+	s.wantAnswers(`[["removed","a","ok 1"]]`, readHistory(nextStack, "sum"))
+	put(".runs/sum@done", strings.Replace(success, "1", "1000000", 1))
 	s.wantAnswers(`[["done","a","ok 1"]]`, readHistory(nextStack, "sum"))
 }
 

@@ -146,7 +146,10 @@ export async function createFanIn(
   if (other && other.state !== "dead" && other.state !== "reserved") {
     return false; // the last arrival would add nothing
   }
-  const alarm = other && renameAlarm(name.unique);
+  // That read misses a dead letter that is leased or delayed, or that a running job hides.
+  const deadName = { stack: deadStack(name.stack), unique: name.unique };
+  const letter = await call.read((persistence) => findJob(call.cluster, deadName, persistence));
+  const alarm = letter && renameAlarm(name.unique);
   const fanIn: FanIn = { ...name, id, parts: parts.length, push, alarm, ttlMs: 2 * keepMs };
   const { value, group, group_concurrency } = push;
   const alarmFields = { delay_ms: keepMs, unique: alarm ?? name.unique, group, group_concurrency };

@@ -89,9 +89,9 @@ export async function readHistory(call: Call, name: FanInName): Promise<History 
     const job = await call.read((persistence) => findJob(call.cluster, name, persistence));
     state = job?.state ?? state;
   }
-  const { runs, lastRevision } = await listRuns(call, runsPrefix(name));
-  // A job that has run since its wait began was requeued from the dead letters.
-  const last = lastRevision > (wait?.began ?? 0) ? runs.at(-1) : undefined;
+  const runs = await listRuns(call, runsPrefix(name));
+  // IDs and revisions rise together, so a job that is newer than the wait is its dead letter.
+  const last = runs.slice(-1).find(({ job }) => job > (wait?.began ?? 0));
   if (last || wait) {
     state ??= last && last.error === undefined ? "done" : "removed";
   }
@@ -117,10 +117,7 @@ async function describeWait(call: Call, fanIn: FanIn): Promise<Wait | undefined>
 }
 
 /** Returns the records whose keys have a prefix, in the order in which they were written. */
-async function listRuns(
-  call: Call,
-  prefix: string,
-): Promise<{ runs: Run[]; lastRevision: number }> {
+async function listRuns(call: Call, prefix: string): Promise<Run[]> {
   // The records of a longer name with an @ have the prefix too.
   const isOwn = ({ key }: ListedKey): boolean => /^(done|\d+)$/.test(key.slice(prefix.length));
   const keys = (await listKeys(call, prefix)).filter(isOwn);
@@ -131,7 +128,7 @@ async function listRuns(
     runs.push(...(await Promise.all(reads)));
   }
   // A record may have expired since it was listed.
-  return { runs: runs.filter((run) => run !== undefined), lastRevision: revisionOf(keys.at(-1)) };
+  return runs.filter((run) => run !== undefined);
 }
 
 async function listKeys(call: Call, prefix: string): Promise<ListedKey[]> {

@@ -173,8 +173,8 @@ def create(
     if other not in (None, "dead", "reserved"):  # The last arrival would add nothing.
         return False
     # Beside a dead letter of the same name, the alarm would be dropped as a duplicate.
-    # The first read misses one that is leased or delayed.
-    if other is not None or reader.find_state(fan_in.dead_letters, unique):
+    # The first read misses one that is leased or delayed, or that a running job hides.
+    if reader.find_state(fan_in.dead_letters, unique):
         fan_in.alarm = rename_alarm(unique)
         head["alarm"] = fan_in.alarm
     alarm = {name: push[name] for name in ALARM_FIELDS if name in push}

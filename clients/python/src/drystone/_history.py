@@ -126,16 +126,12 @@ def read_result(reader: Reader, stack: str, unique: str) -> Any:
     return run.result
 
 
-def read_runs(reader: Reader, stack: str, unique: str) -> tuple[list[Run], int]:
-    """Return the runs, and the revision of the last one or 0.
-
-    They are in the order of their commits, because the workers' clocks may differ.
-    """
+def read_runs(reader: Reader, stack: str, unique: str) -> list[Run]:
+    """Return the runs in the order of their commits, because the workers' clocks may differ."""
     prefix = runs_prefix(stack, unique)
     revisions = reader.list_suffixes(prefix) if may_have_runs(stack) else {}
     suffixes = sorted(filter(SUFFIX.fullmatch, revisions), key=revisions.__getitem__)
-    runs = [run for suffix in suffixes if (run := read_run(reader, prefix + suffix))]
-    return runs, revisions[suffixes[-1]] if runs else 0
+    return [run for suffix in suffixes if (run := read_run(reader, prefix + suffix))]
 
 
 def read_history(reader: Reader, stack: str, unique: str) -> History:
@@ -148,9 +144,9 @@ def read_history(reader: Reader, stack: str, unique: str) -> History:
         state = reader.find_state(stack, unique)
     if state is None and fan_in and reader.find_state(fan_in.dead_letters, fan_in.alarm):
         state = "dead"
-    runs, last_revision = read_runs(reader, stack, unique)
-    # A job that has run since its wait began was requeued from the dead letters.
-    if state is None and last_revision > max(missing.values(), default=0):
+    runs = read_runs(reader, stack, unique)
+    # IDs and revisions rise together, so a job that is newer than the wait is its dead letter.
+    if state is None and runs and runs[-1].job > max(missing.values(), default=0):
         state = "removed" if runs[-1].error else "done"
     if state is None and fan_in:
         state = "removed"

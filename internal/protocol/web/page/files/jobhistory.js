@@ -148,9 +148,9 @@ export async function readHistory(p, unique, previous) {
   }
   const { runs, hasOlderRuns } = await readRuns(p, unique, previous?.runs || []);
   if (!job && !wait && runs.length === 0) return null;
-  // A job that has run since its wait began was requeued from the dead letters.
+  // IDs and revisions rise together, so a job that is newer than the wait is its dead letter.
   const last = runs.at(-1);
-  const isDone = last?.key.endsWith("@done") && last.revision > (wait?.began ?? 0);
+  const isDone = last?.key.endsWith("@done") && (!wait || last.fields?.job > wait.began);
   const state = isPending ? "pending" : job?.state || (isDone ? "done" : "removed");
   return { state, job, wait, runs, hasOlderRuns };
 }
