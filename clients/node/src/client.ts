@@ -7,6 +7,9 @@ import { type ConnectionOptions, readSettings } from "./settings.ts";
 import { BackgroundThread } from "./thread.ts";
 import type { Wrap } from "./work.ts";
 
+/** Further concurrent calls of a program wait for a connection. */
+const maxSockets = 256;
+
 /**
  * Receives an error that a worker or a lock outlasts, such as an outage or a lost lease. For a failed
  * delivery, it also gets the job, and `error.cause` is the value that the handler has thrown.
@@ -48,13 +51,11 @@ export function getShared(client: Client): Shared {
 export class Client {
   /** @throws TypeError if an option, a variable or a TLS file is invalid. */
   constructor(options: ClientOptions = {}) {
-    checkOptions(options, ["endpoints", "token", "ca", "clientCert", "wrap", "onError"]);
+    checkClientOptions(options);
     const { wrap, onError = printError } = options;
-    checkFunction("wrap", wrap ?? printError);
-    checkFunction("onError", onError);
     const settings = readSettings(options);
     sharedOf.set(this, {
-      cluster: new Cluster(settings),
+      cluster: new Cluster(settings, maxSockets),
       thread: new BackgroundThread(settings),
       wrap,
       report: (listener, error, job) => void notify(listener ?? onError, error, job),
@@ -77,6 +78,16 @@ export class Client {
     options: LockOptions = {},
   ): Promise<Awaited<T>> {
     return runLocked(getShared(this), name, action, options);
+  }
+}
+
+function checkClientOptions(options: ClientOptions): void {
+  try {
+    checkOptions(options, ["endpoints", "token", "ca", "clientCert", "wrap", "onError"]);
+    checkFunction("wrap", options.wrap ?? printError);
+    checkFunction("onError", options.onError ?? printError);
+  } catch (error) {
+    throw new TypeError((error as Error).message);
   }
 }
 

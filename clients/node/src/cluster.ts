@@ -95,11 +95,13 @@ export class Cluster {
   #current = 0;
   #maxValueBytes = 0; // as last read; 0 until then
 
-  /** Throws a TypeError if a TLS file is invalid. */
-  constructor(settings: Settings) {
+  /** Opens up to `maxSockets` connections to each endpoint. An invalid TLS file is a TypeError. */
+  constructor(settings: Settings, maxSockets: number) {
     const usesTls = settings.endpoints.some((endpoint) => endpoint.usesTls);
     const reload = usesTls ? followTlsFiles(settings) : () => loadTls(settings);
-    this.#all = settings.endpoints.map((e) => new Connections(e, settings.token, reload));
+    this.#all = settings.endpoints.map(
+      (e) => new Connections(e, settings.token, reload, maxSockets),
+    );
   }
 
   get size(): number {
@@ -296,6 +298,9 @@ function followTlsFiles(settings: Settings): () => SecureContext {
 
 /** Returns the path of a route that names a stack or a key. */
 export function pathOf(kind: "stacks" | "kv", name: string, rest = ""): string {
-  const segment = /^\.\.?$/.test(name) ? name.replaceAll(".", "%2E") : encodeURIComponent(name);
-  return `/v1/${kind}/${segment}${rest}`;
+  if (name === "." || name === "..") {
+    // A proxy may remove such a segment, even if it is escaped.
+    return `/v1/${kind}/-${rest}${rest.includes("?") ? "&" : "?"}name=${name}`;
+  }
+  return `/v1/${kind}/${encodeURIComponent(name)}${rest}`;
 }

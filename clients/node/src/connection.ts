@@ -43,8 +43,8 @@ export class Connections extends Agent {
   readonly #token: string;
   readonly #loadTls: () => SecureContext;
 
-  constructor(endpoint: Endpoint, token: string, loadTls: () => SecureContext) {
-    super({ keepAlive: true, timeout: maxIdleMs, maxSockets: 256 });
+  constructor(endpoint: Endpoint, token: string, loadTls: () => SecureContext, maxSockets: number) {
+    super({ keepAlive: true, timeout: maxIdleMs, maxSockets });
     this.endpoint = endpoint;
     this.#token = token;
     this.#loadTls = loadTls;

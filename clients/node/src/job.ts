@@ -46,6 +46,9 @@ export class Job {
   /** @internal Reports whether the lease is certain to last. */
   isHeld: () => boolean = () => true;
 
+  /** @internal Aborts the signal after `timeoutMs`, for which a blocked loop runs no timer. */
+  checkTimeout: (() => void) | undefined;
+
   #controller: AbortController | undefined;
 
   constructor(fields: JobFields) {
@@ -71,6 +74,7 @@ export class Job {
    * where `signal` cannot change.
    */
   checkLease(): void {
+    this.checkTimeout?.();
     this.#controller?.signal.throwIfAborted();
     if (!this.isHeld()) {
       throw new LeaseLostError(`the lease of ${this.toString()} has ended, or was not renewed`);

@@ -1,4 +1,6 @@
 /** JSON that keeps a value or refuses it, where JSON.stringify and JSON.parse would change it. */
+import { types } from "node:util";
+
 import { invalid } from "./errors.ts";
 
 const maxDepth = 1000;
@@ -38,10 +40,13 @@ function findProblem(given: unknown, key: string, found: Inspection, depth: numb
   if (typeof given === "string" || typeof given === "boolean" || given === null) {
     return "";
   }
-  if (given instanceof Date && Number.isNaN(given.getTime())) {
+  const { toJSON } = Object(given) as { toJSON?: unknown };
+  if (toJSON && types.isDate(given) && Number.isNaN(given.getTime())) {
     return "is an invalid Date";
   }
-  const { toJSON } = Object(given) as { toJSON?: unknown };
+  if (toJSON && Buffer.isBuffer(given)) {
+    return "is a Buffer, which would return as a plain object: pass a string in base64";
+  }
   const value = typeof toJSON === "function" ? (toJSON.call(given, key) as unknown) : given;
   switch (typeof value) {
     case "string":

@@ -48,6 +48,9 @@ export interface Lock {
 
 function toLockSpec(name: string, options: LockOptions): LockSpec {
   checkOptions(options, ["ttlMs", "waitMs", "signal", "label", "onError"]);
+  if (options.onError !== undefined) {
+    checkFunction("onError", options.onError);
+  }
   const label = options.label ? checkName("label", options.label, maxLabelBytes) : "";
   if (/["\\\p{C}]|[^\P{Z} ]/u.test(label)) {
     throw invalid(`label must be printable, without quotes or backslashes, unlike ${show(label)}`);

@@ -170,9 +170,16 @@ export class Runner {
     if (!timeoutMs) {
       return undefined;
     }
-    return setTimeout(() => {
+    const began = performance.now();
+    const timeOut = (): void => {
       job.abort(new DOMException(`the job has exceeded its ${timeoutMs} ms`, "TimeoutError"));
-    }, timeoutMs);
+    };
+    job.checkTimeout = () => {
+      if (!job.isSealed && performance.now() - began >= timeoutMs) {
+        timeOut();
+      }
+    };
+    return setTimeout(timeOut, timeoutMs);
   }
 
   #release({ job, timer }: Running): void {

@@ -90,13 +90,16 @@ function readEndpoints(given: ConnectionOptions["endpoints"], scheme: string): E
 }
 
 function parseEndpoint(address: string, scheme: string, source: string): Endpoint {
-  if (address.includes("@")) {
-    // The message must not repeat a password.
-    throw new TypeError(`${source} has an address with a user or password; pass a token instead`);
+  if (/[@?#]/.test(address)) {
+    // The message must not repeat a password or a token.
+    throw new TypeError(
+      `${source} has an address with a user, a password, a query or a fragment: remove it, and ` +
+        "pass a token in DRYSTONE_TOKEN or the option token",
+    );
   }
   const full = address.startsWith(":") ? `localhost${address}` : address; // a listen address
   const url = URL.parse(full.includes("://") ? full : `${scheme}://${full}`);
-  if (!url || !/^https?:$/.test(url.protocol) || url.search || url.hash || !/[:/]/.test(full)) {
+  if (!url || !/^https?:$/.test(url.protocol) || !/[:/]/.test(full)) {
     throw new TypeError(
       `${source} has ${JSON.stringify(address)}, which is neither host:port nor a URL such as ` +
         "https://host:port",

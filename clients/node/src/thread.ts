@@ -1,4 +1,5 @@
 /** Starts the background thread of a client when a worker or a lock needs it. */
+import { AsyncResource } from "node:async_hooks";
 import { Worker } from "node:worker_threads";
 
 import { RefusedError } from "./errors.ts";
@@ -42,7 +43,8 @@ export class BackgroundThread {
       worker.postMessage({ ...next, task } satisfies Addressed<Command>);
     };
     const ended = new Promise<Error | undefined>((onEnd) => {
-      this.#listeners.set(task, { onNotice, onEnd });
+      // Or handlers would see the AsyncLocalStorage of the call that has started the thread.
+      this.#listeners.set(task, { onNotice: AsyncResource.bind(onNotice), onEnd });
     });
     send(command);
     return { send, ended };
@@ -50,7 +52,8 @@ export class BackgroundThread {
 
   #spawn(): Worker {
     // The program's own flags, such as --input-type or a loader, do not apply to this code.
-    const worker = new Worker(source, { eval: true, execArgv: [], workerData: this.#settings });
+    const worker = new Worker(source, { eval: true, execArgv: [] });
+    worker.postMessage(this.#settings); // NODE_DEBUG would print workerData, and with it the token
     worker.on("message", (notice: Addressed<Notice>) => {
       if (notice.type === "ended") {
         const { refusal } = notice;

@@ -112,7 +112,9 @@ export class Leases {
         await inParallel(quarter(batch), (part) => this.#renewBatch(part, signal));
       } else if (error.isFinal) {
         this.release(first);
-        if (!error.cause.isAcknowledged) {
+        if (error.cause.isAcknowledged) {
+          first.isLost = true; // a running job may have done this itself, and goes on
+        } else {
           this.#lose(first, error.message);
         }
       }

@@ -2,7 +2,7 @@
  * The background thread of a client. It sends all requests of workers and locks, and runs none of
  * the program's code. So it renews leases on time, however long a handler blocks its event loop.
  */
-import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort } from "node:worker_threads";
 
 import { Cluster, Failures } from "../cluster.ts";
 import type { Addressed, Command, Notice, Refusal } from "../messages.ts";
@@ -12,7 +12,6 @@ import { Reporter } from "./reporter.ts";
 import { QueueWorker } from "./worker.ts";
 
 const port = parentPort as MessagePort;
-const cluster = new Cluster(workerData as Settings);
 const tasks = new Map<number, QueueWorker | LockHolder>();
 
 async function run(number: number, task: QueueWorker | LockHolder): Promise<void> {
@@ -36,7 +35,7 @@ function createReporter(task: number): Reporter {
   });
 }
 
-port.on("message", (command: Addressed<Command>) => {
+function execute(cluster: Cluster, command: Addressed<Command>): void {
   const task = tasks.get(command.task);
   switch (command.type) {
     case "work":
@@ -52,4 +51,13 @@ port.on("message", (command: Addressed<Command>) => {
       task?.stop();
       break;
   }
+}
+
+port.once("message", (settings: Settings) => {
+  // Each idle worker and each waiter of a lock occupies a connection. With a bound, they would leave
+  // none for the renewals.
+  const cluster = new Cluster(settings, Infinity);
+  port.on("message", (command: Addressed<Command>) => {
+    execute(cluster, command);
+  });
 });

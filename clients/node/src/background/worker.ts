@@ -36,6 +36,15 @@ interface Seated {
   isTakenBack: boolean;
 }
 
+/** Ends the process because of a job, even if its log is closed or full. */
+function killProcess(job: string): void {
+  try {
+    writeSync(2, `drystone: ${job} still runs after killAfterMs, so the process is killed\n`);
+  } finally {
+    process.kill(process.pid, "SIGKILL");
+  }
+}
+
 export class QueueWorker {
   readonly failurePrefix: string;
   readonly #spec: WorkSpec;
@@ -291,9 +300,7 @@ export class QueueWorker {
       const since = seated.overdueSince ?? this.#board.runningSince(seat);
       const elapsedMs = now() - (since ?? seated.offeredAt);
       if (killAfterMs && since !== undefined && elapsedMs > killAfterMs) {
-        const job = this.#leases.describe(seated.held);
-        writeSync(2, `drystone: ${job} still runs after killAfterMs, so the process is killed\n`);
-        process.kill(process.pid, "SIGKILL");
+        killProcess(this.#leases.describe(seated.held));
       }
       if (timeoutMs && elapsedMs > timeoutMs + overdueMs && this.#board.takeBack(seat, since)) {
         this.#takeBack(seat, seated, since);
