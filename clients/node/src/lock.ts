@@ -65,6 +65,7 @@ function toLockSpec(name: string, options: LockOptions): LockSpec {
   };
 }
 
+/** @internal */
 export async function runLocked<T>(
   shared: Shared,
   name: string,
