@@ -80,11 +80,14 @@ func (j *groupJournal) add(line string) {
 }
 
 // groupVerdict has a description of each violation.
-type groupVerdict struct{ lost, overlaps, overtakes []string }
+type groupVerdict struct {
+	lost, overlaps, overtakes []string
+	peak                      int // the most runs that are known to have had leases at the same time
+}
 
 func (v groupVerdict) String() string {
-	return fmt.Sprintf("%d lost jobs, %d overlaps, %d overtakes",
-		len(v.lost), len(v.overlaps), len(v.overtakes))
+	return fmt.Sprintf("%d lost jobs, %d overlaps, %d overtakes, at most %d runs at once",
+		len(v.lost), len(v.overlaps), len(v.overtakes), v.peak)
 }
 
 // check returns the violations in the journal of a drained queue. pushed has the number of jobs of
@@ -100,8 +103,9 @@ func (j *groupJournal) check(pushed []int) (v groupVerdict) {
 	for _, run := range j.runs {
 		groups[run.group] = append(groups[run.group], run)
 	}
+	changes := make([]int, j.lines+1) // of the number of leased runs, by line
 	for group, runs := range groups {
-		slices.SortFunc(runs, func(a, b *groupRun) int { return cmp.Compare(a.lease, b.lease) })
+		runs = sortByLease(runs)
 		last := map[int]*groupRun{}
 		for _, run := range runs {
 			last[run.number] = run
@@ -112,22 +116,64 @@ func (j *groupJournal) check(pushed []int) (v groupVerdict) {
 					fmt.Sprintf("job %d of group %d is lost; its last run is %+v", number, group, run))
 			}
 		}
-		var latestEnd, highestNumber groupRun // among the lower leases
+		isLeased := func(run *groupRun) bool { return run.isHeld || run == last[run.number] }
+		v.overlaps = append(v.overlaps, findOverlaps(runs, isLeased)...)
+		var highestNumber groupRun // among the lower leases
 		for _, run := range runs {
-			if run.start < latestEnd.end {
-				v.overlaps = append(v.overlaps, fmt.Sprintf("%+v overlaps %+v", *run, latestEnd))
-			}
 			if run.number < highestNumber.number {
 				v.overtakes = append(v.overtakes, fmt.Sprintf("%+v overtakes %+v", highestNumber, *run))
 			} else {
 				highestNumber = *run
 			}
-			if (run.isHeld || run == last[run.number]) && run.end > latestEnd.end {
-				latestEnd = *run
+			if isLeased(run) && run.end > 0 {
+				changes[run.start]++
+				changes[run.end]--
 			}
 		}
 	}
+	leased := 0
+	for _, change := range changes {
+		leased += change
+		v.peak = max(v.peak, leased)
+	}
 	return v
+}
+
+// findOverlaps describes each run that has started before the end of a run with a lower lease.
+// isLeased reports whether a run is known to have ended within its lease.
+func findOverlaps(runs []*groupRun, isLeased func(*groupRun) bool) (overlaps []string) {
+	var latestEnd groupRun // among the lower leases
+	for _, run := range sortByLease(runs) {
+		if run.start < latestEnd.end {
+			overlaps = append(overlaps, fmt.Sprintf("%+v overlaps %+v", *run, latestEnd))
+		}
+		if isLeased(run) && run.end > latestEnd.end {
+			latestEnd = *run
+		}
+	}
+	return overlaps
+}
+
+func sortByLease(runs []*groupRun) []*groupRun {
+	byLease := func(a, b *groupRun) int { return cmp.Compare(a.lease, b.lease) }
+	return slices.SortedFunc(slices.Values(runs), byLease)
+}
+
+func TestGroupJournalPeak(t *testing.T) {
+	t.Parallel()
+	for events, want := range map[string]int{ // each is "EVENT GROUP NUMBER LEASE"
+		"start 0 0 1,done 0 0 1,start 1 0 2,done 1 0 2":                        1,
+		"start 0 0 1,start 1 0 2,done 0 0 1,done 1 0 2":                        2,
+		"start 0 0 1,start 1 0 2,done 1 0 2,done 0 0 1,start 0 0 3,done 0 0 3": 1, // a lost lease
+	} {
+		j := newGroupJournal(t)
+		for event := range strings.SplitSeq(events, ",") {
+			j.add(event + " worker")
+		}
+		if got := j.check([]int{1, 1}).peak; got != want {
+			t.Errorf("%s: %d runs at once, want %d", events, got, want)
+		}
+	}
 }
 
 func TestGroupJournalVerdicts(t *testing.T) {

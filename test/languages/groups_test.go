@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,16 +18,19 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// Groups with a concurrency of 1 run in order on the workers of Go, Python and `drystone work`
-// together, while 5 % of the runs fail, and workers and leaders are killed.
+// Groups with a concurrency of 1 run in order on the workers of Go, Python, Node.js and
+// `drystone work` together, and within the queue's limit. Meanwhile 5 % of the runs fail, each worker
+// is stalled and killed, and leaders are killed.
 func TestOrderedGroups(t *testing.T) {
 	t.Parallel()
-	runGroups(t, groupPlan{groups: 40, rounds: 3, concurrency: 1}).wantNoViolation(t)
+	plan := groupPlan{groups: 40, rounds: len(groupWorkerKinds), concurrency: 1, limit: groupLimit}
+	runGroups(t, plan).wantNoViolation(t)
 }
 
 func TestOrderedGroupsAtLength(t *testing.T) {
 	slow.Nightly(t)
-	runGroups(t, groupPlan{groups: 1000, rounds: 12, concurrency: 1}).wantNoViolation(t)
+	plan := groupPlan{groups: 1000, rounds: 12, concurrency: 1, limit: groupLimit}
+	runGroups(t, plan).wantNoViolation(t)
 }
 
 // Without a concurrency, the same load loses no job, and the checker must find the disorder.
@@ -49,8 +53,12 @@ func (v groupVerdict) wantNoViolation(t *testing.T) {
 // groupPlan is the size of a load. The groups must outnumber the slots of all workers.
 type groupPlan struct {
 	groups, rounds int
-	concurrency    int
+	concurrency    int // of each group
+	limit          int // the concurrency of the queue, or 0
 }
+
+// groupLimit is the lowest limit that leaves a job for each worker when the others are full.
+var groupLimit = (len(groupWorkerKinds)-1)*groupSlots + 1
 
 // groupLoad is a cluster with one worker of each kind.
 type groupLoad struct {
@@ -65,8 +73,10 @@ type groupLoad struct {
 	jobs    int
 }
 
-// runGroups kills one worker and the leader in each round, and returns the journal's verdict.
+// runGroups stalls one worker in each round, and kills another and the leader. It checks the
+// queue's limit, and returns the journal's verdict.
 func runGroups(t *testing.T, plan groupPlan) groupVerdict {
+	nodePackage(t)
 	cluster := e2e.StartUpgraded(t, proc.Options{})
 	l := &groupLoad{
 		groupPlan: plan, t: t, cluster: cluster,
@@ -74,39 +84,79 @@ func runGroups(t *testing.T, plan groupPlan) groupVerdict {
 		journal: newGroupJournal(t), random: rand.New(rand.NewPCG(1, 2)),
 		pushed: make([]int, plan.groups),
 	}
+	if plan.limit > 0 {
+		limit := client.QueueLimit{Concurrency: plan.limit}
+		_, err := l.client.SetLimit(t.Context(), "jobs", limit, client.WriteOptions{})
+		must(t, err)
+	}
 	for _, kind := range groupWorkerKinds {
 		l.workers = append(l.workers, l.startWorker(kind, 0))
 	}
 	start := time.Now()
 	for round := 1; round <= plan.rounds; round++ {
-		l.runRound(round)
+		l.stallWorker(l.workers[(round+1)%len(l.workers)])
+		l.killWorkerAndLeader(round)
 		t.Logf("round %d has ended after %v", round, time.Since(start).Round(time.Second))
 	}
 	l.journal.update()
 	verdict := l.journal.check(l.pushed)
-	t.Logf("%d jobs of %d groups in %v, with %d kills each of leaders and workers: %s; %v", l.jobs,
-		plan.groups, time.Since(start).Round(time.Second), plan.rounds, l.describeRuns(), verdict)
+	t.Logf("%d jobs of %d groups in %v, with %d stalls, and as many kills of workers and of "+
+		"leaders: %s; %v", l.jobs, plan.groups, time.Since(start).Round(time.Second), plan.rounds,
+		l.describeRuns(), verdict)
+	if plan.limit > 0 && verdict.peak > plan.limit {
+		t.Errorf("%d jobs have run at once, but the limit is %d", verdict.peak, plan.limit)
+	}
 	return verdict
 }
 
-func (l *groupLoad) runRound(round int) {
-	// Each group gets a job that waits at a gate. Those jobs fill all slots, so each worker takes
-	// part, and the kill hits a running job, however slow the machine is.
-	gate := filepath.Join(l.t.TempDir(), "gate")
+// fillWorkers gives each group a job that waits at a new gate. Those jobs fill all slots up to the
+// limit, so each worker takes part, and a fault hits a running job, however slow the machine is.
+// awaitLeases waits until a worker runs such jobs, and returns their leases.
+func (l *groupLoad) fillWorkers() (gate string, awaitLeases func(groupWorker) []uint64) {
+	gate = filepath.Join(l.t.TempDir(), "gate")
 	gated := slices.Clone(l.pushed)
 	l.enqueue(gate, 1)
-	l.enqueue(gate, 20)
-	for _, w := range l.workers {
+	awaitLeases = func(w groupWorker) (leases []uint64) {
 		l.await(w.name+" runs a job", func() bool {
-			return slices.ContainsFunc(l.journal.runs, func(run *groupRun) bool {
-				return run.worker == w.name && run.number >= gated[run.group]
-			})
+			for _, run := range l.journal.runs {
+				if run.worker == w.name && run.number >= gated[run.group] {
+					leases = append(leases, run.lease)
+				}
+			}
+			return leases != nil
 		})
+		return leases
 	}
+	for _, w := range l.workers {
+		awaitLeases(w)
+	}
+	return gate, awaitLeases
+}
+
+// stallWorker lets a worker finish its jobs after their leases have expired.
+func (l *groupLoad) stallWorker(victim groupWorker) {
+	gate, awaitLeases := l.fillWorkers()
+	must(l.t, victim.command.Process.Signal(syscall.SIGSTOP))
+	held := awaitLeases(victim)
+	l.await("the leases of "+victim.name+" expire", func() bool {
+		list, err := l.client.Leases(l.t.Context(), "jobs", client.LeasesOptions{})
+		return err == nil && !slices.ContainsFunc(list.Leases, func(lease client.Lease) bool {
+			return slices.Contains(held, lease.ID)
+		})
+	})
+	must(l.t, os.WriteFile(gate, nil, 0o600))
+	must(l.t, victim.command.Process.Signal(syscall.SIGCONT))
+	l.awaitEmpty()
+}
+
+func (l *groupLoad) killWorkerAndLeader(round int) {
+	gate, awaitLeases := l.fillWorkers()
+	l.enqueue(gate, 20)
 	victim := &l.workers[round%len(l.workers)]
 	must(l.t, victim.command.Process.Kill())
 	victim.wantExit(-1)
 	*victim = l.startWorker(victim.kind, round)
+	awaitLeases(*victim) // All workers now have jobs again, and only the limit leaves slots free.
 
 	leader := l.cluster.WaitLeader()
 	doneBefore := len(l.journal.done)
@@ -116,8 +166,11 @@ func (l *groupLoad) runRound(round int) {
 	l.enqueue(gate, 1)
 	leader.Start()
 	leader.WaitReady()
+	l.awaitEmpty()
+}
 
-	// The store only decides when a round ends. The journal decides whether a job is missing.
+// awaitEmpty waits until the store has no job. Only the journal decides whether a job is missing.
+func (l *groupLoad) awaitEmpty() {
 	l.await("the queue is empty", func() bool {
 		stack, _, err := l.client.GetStack(l.t.Context(), "jobs", client.ReadOptions{})
 		return err == nil && stack.Size+stack.Reserved+stack.Delayed == 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"strconv"
@@ -14,7 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
-// The three workers of TestOrderedGroups use no option for groups, and have the same handler.
+// The four workers of TestOrderedGroups use no option for groups, and have the same handler.
 //
 // A job's value is the JSON string "GROUP NUMBER FAILURES GATE". The job runs until the file GATE
 // exists, and its first FAILURES deliveries fail. The handler appends the events of a groupRun to
@@ -27,7 +28,7 @@ const (
 	goWorkerMode = "group-worker"
 )
 
-var groupWorkerKinds = []string{"go", "python", "command"}
+var groupWorkerKinds = []string{"go", "python", "node", "command"}
 
 // groupScript is the handler for `drystone work`. It cannot check its lease, so it records no
 // "held". Its arguments are the worker's name and the journal's path.
@@ -47,28 +48,26 @@ type groupWorker struct {
 
 func (l *groupLoad) startWorker(kind string, round int) groupWorker {
 	name := fmt.Sprint(kind, "-", round)
-	endpoints := strings.Join(l.cluster.URLs(), ",")
-	env := []string{
-		"DRYSTONE_ENDPOINTS=" + endpoints, "DRYSTONE_TOKEN=", "DRYSTONE_CA=", "DRYSTONE_CLIENT_CERT=",
-	}
-	var command *exec.Cmd
+	env := plainEnvironment(l.cluster.URLs()...)
+	var w *worker
 	switch kind {
 	case "python":
-		w := startPython(l.t, env, "testdata/groupworker.py", name, l.journal.path,
+		w = startPython(l.t, env, "testdata/groupworker.py", name, l.journal.path,
 			fmt.Sprint(groupSlots), fmt.Sprint(groupLease.Seconds()))
-		return groupWorker{w, kind, name}
+	case "node":
+		w = startNode(l.t, env, "groupworker.ts", name, l.journal.path,
+			fmt.Sprint(groupSlots), fmt.Sprint(groupLease.Milliseconds()))
 	case "go":
-		self, err := os.Executable()
-		must(l.t, err)
-		command = exec.Command(self, goWorkerMode, name, l.journal.path, endpoints)
+		w = startSelf(l.t, env, goWorkerMode, name, l.journal.path, strings.Join(l.cluster.URLs(), ","))
 	case "command":
-		command = exec.Command(proc.Binary(l.t), "work", "jobs",
+		command := exec.Command(proc.Binary(l.t), "work", "jobs",
 			"--concurrency", fmt.Sprint(groupSlots),
 			"--lease", groupLease.String(), "--max-deliveries", "0", "--backoff", "100ms",
 			"--max-backoff", "1s", "--", "sh", "-c", groupScript, "sh", name, l.journal.path)
+		command.Env = append(os.Environ(), env...)
+		w = startProcess(l.t, command)
 	}
-	command.Env = append(os.Environ(), env...)
-	return groupWorker{startProcess(l.t, command), kind, name}
+	return groupWorker{w, kind, name}
 }
 
 // runGoWorker runs client.Work until the process is killed.
@@ -86,11 +85,7 @@ func runGoWorker(name, journalPath, endpoints string) error {
 	handle := func(_ context.Context, value string, job *client.Job) error {
 		fields := strings.SplitN(value, " ", 4)
 		record := func(event string) {
-			_, err := fmt.Fprintln(journal, event, fields[0], fields[1], job.Lease, name)
-			if err != nil {
-				fmt.Fprintln(os.Stderr, err)
-				os.Exit(1)
-			}
+			appendEvent(journal, event, fields[0], fields[1], job.Lease, name)
 		}
 		failures, err := strconv.ParseUint(fields[2], 10, 64)
 		if err != nil {
@@ -116,6 +111,13 @@ func runGoWorker(name, journalPath, endpoints string) error {
 		Concurrency: groupSlots, Lease: groupLease, MaxDeliveries: -1,
 		Backoff: 100 * time.Millisecond, MaxBackoff: time.Second,
 	})
+}
+
+// appendEvent writes a line to the journal, or ends the process.
+func appendEvent(journal *os.File, fields ...any) {
+	if _, err := fmt.Fprintln(journal, fields...); err != nil {
+		log.Fatal(err)
+	}
 }
 
 func fileExists(path string) bool {

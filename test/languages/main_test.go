@@ -23,6 +23,16 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == scriptWorkerMode {
 		log.Fatal(runScriptWorker(os.Args[2:]))
 	}
+	if len(os.Args) == 5 && os.Args[1] == lockHolderMode {
+		isHeld, err := runGoHolder(os.Args[2], os.Args[3], os.Args[4])
+		if err != nil {
+			log.Fatal(err)
+		}
+		if !isHeld {
+			os.Exit(lostStatus)
+		}
+		return
+	}
 	slow.Overlap()
 	status := proc.Main(slow.Package(m))
 	if err := removeNodePackage(); err != nil {

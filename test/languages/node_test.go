@@ -12,7 +12,11 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-const nodeSources = "../../clients/node"
+const (
+	nodeSources = "../../clients/node"
+	// nodeWorkers is the place of testdata/node in the copy of the package, as in `make node`.
+	nodeWorkers = "test/languages"
+)
 
 // nodeBuild is the copy of the Node.js package that the tests of this process share.
 var nodeBuild struct {
@@ -37,6 +41,15 @@ func nodePackage(t *testing.T) string {
 	return nodeBuild.dir
 }
 
+// startNode starts a program of testdata/node.
+func startNode(t *testing.T, env []string, program string, args ...string) *worker {
+	t.Helper()
+	command := exec.Command("node", filepath.Join(nodePackage(t), nodeWorkers, program))
+	command.Args = append(command.Args, args...)
+	command.Env = append(os.Environ(), env...)
+	return startProcess(t, command)
+}
+
 // removeNodePackage deletes the directory of nodePackage, if a test has asked for it.
 func removeNodePackage() error { return os.RemoveAll(nodeBuild.dir) }
 
@@ -44,17 +57,23 @@ func buildNodePackage(dir string) error {
 	if err := copyNodeSources(dir); err != nil {
 		return err
 	}
-	// The package's script "prepare" builds it.
-	command := exec.Command("npm", "ci", "--include=dev", "--ignore-scripts=false",
-		"--prefer-offline", "--no-audit", "--no-fund")
-	command.Dir = dir
-	if output, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", command, err, output)
+	if err := os.CopyFS(filepath.Join(dir, nodeWorkers), os.DirFS("testdata/node")); err != nil {
+		return err
+	}
+	for _, args := range [][]string{
+		{"ci", "--include=dev", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"},
+		{"run", "build"},
+	} {
+		command := exec.Command("npm", args...)
+		command.Dir = dir
+		if output, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", command, err, output)
+		}
 	}
 	return nil
 }
 
-// copyNodeSources copies clients/node to dir, without the files that npm and the build have written.
+// copyNodeSources copies clients/node to dir, without the output of npm and of the build.
 // Because the test's own process reads the sources, Go's cache of results notices their changes.
 func copyNodeSources(dir string) error {
 	sources := os.DirFS(nodeSources)

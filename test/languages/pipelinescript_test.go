@@ -2,8 +2,6 @@ package languages
 
 import (
 	"encoding/json"
-	"os"
-	"os/exec"
 	"testing"
 )
 
@@ -26,20 +24,21 @@ type language struct {
 var languages = []language{
 	{"go", startGoScriptWorker},
 	{"python", startPythonScriptWorker},
+	{"typescript", startNodeScriptWorker},
 }
 
 const jobsPerStack = 3
 
 func startGoScriptWorker(t *testing.T, env, args []string) *worker {
-	self, err := os.Executable()
-	must(t, err)
-	command := exec.Command(self, append([]string{scriptWorkerMode}, args...)...)
-	command.Env = append(os.Environ(), env...)
-	return startProcess(t, command)
+	return startSelf(t, env, scriptWorkerMode, args...)
 }
 
 func startPythonScriptWorker(t *testing.T, env, args []string) *worker {
 	return startPython(t, env, append([]string{"testdata/scriptworker.py"}, args...)...)
+}
+
+func startNodeScriptWorker(t *testing.T, env, args []string) *worker {
+	return startNode(t, env, "scriptworker.ts", args...)
 }
 
 // script is the value of a job.

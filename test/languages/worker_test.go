@@ -14,7 +14,7 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// worker is a process of the Python worker or of Sidekiq. It ends with the test.
+// worker is a process of a client in any language. It ends with the test.
 type worker struct {
 	t       *testing.T
 	command *exec.Cmd
@@ -52,6 +52,23 @@ func startProcess(t *testing.T, command *exec.Cmd, scripts ...string) *worker {
 		}
 	})
 	return w
+}
+
+// startSelf starts the test binary as a worker. TestMain has the modes.
+func startSelf(t *testing.T, env []string, mode string, args ...string) *worker {
+	self, err := os.Executable()
+	must(t, err)
+	command := exec.Command(self, append([]string{mode}, args...)...)
+	command.Env = append(os.Environ(), env...)
+	return startProcess(t, command)
+}
+
+// plainEnvironment returns the variables with which a worker reaches a cluster without TLS.
+func plainEnvironment(endpoints ...string) []string {
+	return []string{
+		"DRYSTONE_ENDPOINTS=" + strings.Join(endpoints, ","),
+		"DRYSTONE_TOKEN=", "DRYSTONE_CA=", "DRYSTONE_CLIENT_CERT=",
+	}
 }
 
 func (w *worker) log() string {
