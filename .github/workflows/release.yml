@@ -37,6 +37,10 @@ jobs:
           go-version: 1.27.x
           check-latest: true
           cache: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Install the tools that build the wheel and the gem
         run: sudo bash .ci/install-packages python3-setuptools python3-wheel ruby
       - run: make dist VERSION="${GITHUB_REF_NAME#v}"

@@ -187,10 +187,10 @@ func TestChartVersionRises(t *testing.T) {
 	}
 }
 
-// The Python package and the gem have the chart's version, and so that of their release.
+// The packages of the clients have the chart's version, and so that of their release.
 func TestClientVersionsMatchChart(t *testing.T) {
 	versionIn := func(file string) string {
-		pattern := regexp.MustCompile(`(?m)^(?:  spec\.)?version(?::| =) "?([^"\n]+)`)
+		pattern := regexp.MustCompile(`(?m)^(?:  spec\.|  ")?version(?:"?:| =) "?([^"\n]+)`)
 		match := pattern.FindStringSubmatch(readFile(t, root, file))
 		if match == nil {
 			t.Fatalf("%s has no version", file)
@@ -200,6 +200,7 @@ func TestClientVersionsMatchChart(t *testing.T) {
 	want := versionIn("deploy/chart/Chart.yaml")
 	for _, file := range []string{
 		"clients/python/pyproject.toml", "clients/drystone-sidekiq.gemspec",
+		"clients/node/package.json", "clients/node/package-lock.json",
 	} {
 		expect(t, "the version in "+file, versionIn(file), want)
 	}

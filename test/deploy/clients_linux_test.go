@@ -62,3 +62,22 @@ func TestGem(t *testing.T) {
 	expect(t, "the licence", readFile(t, filepath.Dir(fetcher), "../LICENSE"),
 		readFile(t, tree, "LICENSE"))
 }
+
+// TestInstallNodeFromTarball in test/languages runs programs with such a package.
+func TestNpmPackage(t *testing.T) {
+	slow.Nightly(t)
+	slow.Needs(t, "node", "npm")
+	t.Parallel()
+	tree, dir := releaseTree(t), t.TempDir()
+	run(t, dir, "npm", "install", "--prefix=.", "--offline", "--no-audit", "--no-fund",
+		clientPackage(t, "drystone-*.tgz"))
+	expect(t, "the type of Queue", run(t, dir, "node", "-p", `typeof require("drystone").Queue`),
+		"function")
+	installed := filepath.Join(dir, "node_modules/drystone")
+	if strings.Contains(readFile(t, installed, "package.json"), `"scripts"`) {
+		t.Error("the package has scripts, of which npm warns")
+	}
+	expect(t, "the files", run(t, installed, "env", "LC_ALL=C", "ls"),
+		"LICENSE\nREADME.md\ndist\npackage.json")
+	expect(t, "the licence", readFile(t, installed, "LICENSE"), readFile(t, tree, "LICENSE"))
+}

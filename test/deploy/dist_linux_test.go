@@ -90,7 +90,7 @@ func TestReproducible(t *testing.T) {
 	t.Log("\n" + sums)
 	expect(t, "the second checksums", readFile(t, home, "second tree/dist/SHA256SUMS"), sums)
 	checked := run(t, filepath.Join(first, "dist"), "sha256sum", "--check", "--strict", "SHA256SUMS")
-	// TestWheel and TestGem check that the files which depend on installed tools are listed.
+	// clientPackage checks that the files which depend on installed tools are listed.
 	clients, err := filepath.Glob(filepath.Join(first, "dist", "drystone-*"))
 	must(t, err)
 	want := 2*len(architectures()) + 1 + len(clients)

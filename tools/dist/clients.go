@@ -20,16 +20,21 @@ type clientPackage struct {
 	sources  []string // patterns, relative to dir
 	output   string   // the pattern of the file that the build writes
 
-	probeArgs, buildArgs []string
+	probeArgs []string
+	steps     [][]string // the arguments of each run of the program
 }
 
 // probeSetuptools fails if setuptools cannot read pyproject.toml, or cannot build a wheel.
 const probeSetuptools = `import setuptools.config.pyprojecttoml
 setuptools.Distribution().get_command_class("bdist_wheel")`
 
-// clientPackages lists the wheel and the gem, which both build without a package index. Each list
-// of programs begins with the one in /usr/bin, so that a version manager or a virtual environment
-// on the PATH does not change the output.
+// probeNode fails if Node.js is too old for the package's build.
+const probeNode = `node -e "process.exit(Number(parseInt(process.versions.node) < 26))"`
+
+// clientPackages lists the packages. The wheel and the gem build without a package index. Their
+// lists of programs begin with the one in /usr/bin, so that a version manager or a virtual
+// environment on the PATH does not change the output. npm downloads the compilers that
+// package-lock.json pins, unless its cache has them.
 var clientPackages = []clientPackage{{
 	name:     "the wheel",
 	needs:    "python3 with setuptools 61 or later and wheel",
@@ -39,7 +44,7 @@ var clientPackages = []clientPackage{{
 		"src/drystone_django/management/*.py", "src/drystone_django/management/commands/*.py"},
 	output:    "drystone-*.whl",
 	probeArgs: []string{"-I", "-c", probeSetuptools},
-	buildArgs: []string{"-I", "-c", `import setuptools.build_meta as m; m.build_wheel(".")`},
+	steps:     [][]string{{"-I", "-c", `import setuptools.build_meta as m; m.build_wheel(".")`}},
 }, {
 	name:     "the gem",
 	needs:    "Ruby's gem",
@@ -49,7 +54,22 @@ var clientPackages = []clientPackage{{
 		"sidekiq/drystone/*.rb"},
 	output:    "drystone-sidekiq-*.gem",
 	probeArgs: []string{"--version"},
-	buildArgs: []string{"build", "--norc", "drystone-sidekiq.gemspec"},
+	steps:     [][]string{{"build", "--norc", "drystone-sidekiq.gemspec"}},
+}, {
+	name:     "the npm package",
+	needs:    "Node.js 26 with npm",
+	programs: []string{"npm"},
+	dir:      "clients/node",
+	sources: []string{"package.json", "package-lock.json", "README.md", "tsconfig*.json",
+		"scripts/*.ts", "src/*.ts", "src/*/*.ts"},
+	output:    "drystone-*.tgz",
+	probeArgs: []string{"exec", "--offline", "--call", probeNode},
+	steps: [][]string{
+		{"ci", "--include=dev", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"},
+		{"run", "build"},
+		{"pkg", "delete", "scripts"}, // npm would warn of "prepare" at each installation.
+		{"pack"},
+	},
 }}
 
 // packClients returns the client packages by file name. It stages their sources below scratch, and
@@ -96,13 +116,15 @@ func (r *release) buildClient(dir string, p clientPackage, program string) (stri
 	if err := stageFiles(dir, filepath.Join(r.root, p.dir), p.sources...); err != nil {
 		return "", err
 	}
-	// Set the umask, because a wheel records the modes of the files that setuptools creates.
-	c := exec.Command("sh", "-c", `umask 022 && exec "$@"`, "sh", program)
-	c.Args = append(c.Args, p.buildArgs...)
-	c.Dir = dir
-	c.Env = append(c.Environ(), fmt.Sprintf("SOURCE_DATE_EPOCH=%d", r.time.Unix()))
-	if _, err := output(c); err != nil {
-		return "", err
+	for _, args := range p.steps {
+		// Set the umask, because a package records the modes of the files that its build creates.
+		c := exec.Command("sh", "-c", `umask 022 && exec "$@"`, "sh", program)
+		c.Args = append(c.Args, args...)
+		c.Dir = dir
+		c.Env = append(c.Environ(), fmt.Sprintf("SOURCE_DATE_EPOCH=%d", r.time.Unix()))
+		if _, err := output(c); err != nil {
+			return "", err
+		}
 	}
 	names, _ := fs.Glob(os.DirFS(dir), p.output) // the pattern is a constant
 	if len(names) != 1 {

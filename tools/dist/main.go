@@ -1,11 +1,11 @@
 // Command dist builds the files of a release: for each architecture a tar archive and a Debian
-// package, one OCI image archive, the Python wheel, the gem for Sidekiq, and SHA256SUMS. Run it
-// with `make dist`. With -image, as in `make image`, it builds only an image to load into a local
-// container engine.
+// package, one OCI image archive, the Python wheel, the gem for Sidekiq, the npm package, and
+// SHA256SUMS. Run it with `make dist`. With -image, as in `make image`, it builds only an image to
+// load into a local container engine.
 //
 // The output depends only on the sources, the version, the commit's time and the releases of Go,
-// setuptools, wheel and RubyGems. It does not depend on the path of the tree, the clock, the user,
-// the umask or the time zone.
+// setuptools, wheel, RubyGems, Node.js and npm. It does not depend on the path of the tree, the
+// clock, the user, the umask or the time zone.
 package main
 
 import (
