@@ -167,6 +167,16 @@ fix-page: ## format the page's scripts; needs npm
 
 .PHONY: prettier fix-page
 
+# It works in a copy, to which it adds the workers of test/languages, so that they find the package.
+node: # ESLint, Prettier and tsc for the Node.js package and its test workers; needs npm
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	  tar -cf - -C clients/node --exclude ./node_modules --exclude ./dist . | tar -xf - -C "$$dir" && \
+	  mkdir -p "$$dir/test" && cp -R test/languages/testdata/node "$$dir/test/languages" && cd "$$dir" && \
+	  npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund && \
+	  npm run build && npm run lint
+
+.PHONY: node
+
 PYTHON_FILES = bench/peers/queues.py clients/python/src/drystone $(wildcard examples/python/*.py) $(wildcard test/languages/testdata/*.py)
 DJANGO_FILES = clients/python/src/drystone_django test/languages/testdata/django
 # Django has no type annotations.

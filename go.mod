@@ -2,6 +2,9 @@ module github.com/drystone-store/drystone
 
 go 1.27.0
 
+// A dependency of ESLint includes Go files.
+ignore ./clients/node/node_modules
+
 require (
 	github.com/BurntSushi/toml v1.6.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

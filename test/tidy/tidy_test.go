@@ -95,7 +95,8 @@ func sources(t *testing.T) (all []source) {
 			return err
 		}
 		name := d.Name()
-		if d.IsDir() && path != root && (strings.HasPrefix(name, ".") || name == "testdata") {
+		isIgnored := strings.HasPrefix(name, ".") || name == "testdata" || name == "node_modules"
+		if d.IsDir() && path != root && isIgnored {
 			return filepath.SkipDir
 		}
 		if d.IsDir() || !strings.HasSuffix(name, ".go") {
