@@ -165,6 +165,9 @@ export class Cluster {
    * next request begins at another endpoint, and the promise has the failure.
    */
   async stream(attempt: Omit<Attempt, "method" | "body">): Promise<Failure | undefined> {
+    if (attempt.signal?.aborted) {
+      return undefined;
+    }
     const position = this.#current;
     const connections = this.#at(position);
     try {

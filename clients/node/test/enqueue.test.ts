@@ -181,7 +181,10 @@ suite("enqueueMany", concurrently, () => {
       const { queue, drain } = await setUp(t, node);
       await queue.enqueue("earlier", { unique: "n5" });
       const names = range(700).map((index) => `n${index % 10 === 9 ? index - 1 : index}`);
-      const results = await queue.enqueueMany(names, (unique, i) => ({ unique, ...further(i) }));
+      const results = await queue.enqueueMany(names, (_, i) => ({
+        unique: names[i],
+        ...further(i),
+      }));
       const ids = new Map<string | undefined, number>();
       await drain((_, job) => ids.set(job.unique, job.id), { concurrency: 100 });
       const want = names.map((n, i) => ({ job: ids.get(n), duplicate: i === 5 || i % 10 === 9 }));

@@ -90,6 +90,15 @@ suite("a lock", concurrently, () => {
     });
   }
 
+  test("is refused if waitMs ends during its put", async (t) => {
+    const { client, proxy, name } = await setUp(t, node);
+    const release = await hold(name);
+    proxy.fault = (exchange) => delay(50).then(() => exchange.pass());
+    const locked = untilReplied(() => client.withLock(name, never, { waitMs: 1 }));
+    assert.equal((await rejection(locked, RefusedError)).code, "locked");
+    await release();
+  });
+
   test("is no longer awaited after an abort", async (t) => {
     const { client, proxy, name } = await setUp(t, node);
     const release = await hold(name);

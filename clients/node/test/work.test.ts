@@ -3,16 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { suite, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import {
-  GiveUp,
-  Job,
-  LeaseLostError,
-  Queue,
-  RefusedError,
-  RetryAfter,
-  type WorkOptions,
-  type Wrap,
-} from "drystone";
+import { GiveUp, Job, LeaseLostError, Queue, RefusedError, RetryAfter, type Wrap } from "drystone";
 
 import { empty, startNode } from "./support/node.ts";
 import { aborted, concurrently, rejection, setUp, until, withoutRetries } from "./support/rig.ts";
