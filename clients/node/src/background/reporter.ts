@@ -11,6 +11,7 @@ export class Reporter {
   #lastRetryAt = -Infinity;
   #failingSince = 0;
   #reportedAt = -Infinity;
+  #waitReportedAt = -Infinity;
 
   constructor(send: (notice: Notice) => void) {
     this.send = send;
@@ -18,6 +19,15 @@ export class Reporter {
 
   report(message: string): void {
     this.send({ type: "problem", message });
+  }
+
+  /** Reports a wait for space. With its own interval, no report of a retry can hide it. */
+  reportWait(message: string): void {
+    const time = performance.now();
+    if (time - this.#waitReportedAt >= outageNoticeMs) {
+      this.#waitReportedAt = time;
+      this.report(message);
+    }
   }
 
   /** Reports a problem that the task outlasts, if it persists and was not just reported. */

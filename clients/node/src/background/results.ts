@@ -193,7 +193,7 @@ export class ResultSender {
       if (this.#context.hasGivenUp()) {
         return this.#end(ending, obstacle);
       }
-      this.#context.reporter.reportRetry(
+      this.#context.reporter.reportWait(
         `${job} has finished, and keeps its lease until there is space for its follow-ups or its ` +
           `part: ${obstacle.message}`,
       );
