@@ -57,6 +57,7 @@ bench-peers: AGAINST_OUTBOX = 1
 
 bench-peers: build bench-against bench/out/etcd bench/out/nats-server bench/out/.npm/node_modules ## drystone beside etcd, Redis, Valkey, job queues and Raft libraries (Linux), 20 to 30 minutes; AGAINST=COMMIT PEERS=-help
 	$(GO) build -C bench -o out/node ./node
+	npm ci --prefix clients/node --no-audit --no-fund
 	$(GO) build -C bench/dragonboat -o ../out/dragonboat .
 	$(GO) build -C bench/river -o ../out/river .
 	$(BENCH) $(if $(AGAINST),-against $(OTHER)) $(PEERS)

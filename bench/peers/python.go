@@ -65,9 +65,24 @@ type pythonQueue struct {
 	enqueued int64 // the number of jobs since the workers' start
 }
 
-// measurePython starts a cluster for the workloads of our Python package. The package gets the
-// addresses of all nodes, beginning with the leader's.
+// measurePython starts a cluster for the workloads of our Python package.
 func measurePython(ctx context.Context, t *trial) error {
+	return offerToPackage(ctx, t,
+		func(ctx context.Context, addresses []string, workload string) (load.Turn, error) {
+			q := &pythonQueue{
+				trial: t, library: "drystone", addresses: strings.Join(addresses, ","),
+				countRequests: func() (float64, error) { return countNodeRequests(ctx, addresses) },
+			}
+			return q.openDrain(ctx, workload)
+		})
+}
+
+// offerToPackage starts a cluster for a client in another language. It sets t.open to a function
+// that calls open with the addresses of all nodes, beginning with the leader's.
+func offerToPackage(
+	ctx context.Context, t *trial,
+	open func(ctx context.Context, addresses []string, workload string) (load.Turn, error),
+) error {
 	s := &drystoneServer{cluster: t.cluster}
 	if err := s.serve(ctx); err != nil {
 		return err
@@ -83,11 +98,7 @@ func measurePython(ctx context.Context, t *trial) error {
 		for _, n := range t.nodes {
 			addresses = append(addresses, n.HTTP)
 		}
-		q := &pythonQueue{
-			trial: t, library: "drystone", addresses: strings.Join(addresses, ","),
-			countRequests: func() (float64, error) { return countNodeRequests(ctx, addresses) },
-		}
-		return q.openDrain(ctx, workload)
+		return open(ctx, addresses, workload)
 	}
 	return nil
 }

@@ -77,6 +77,8 @@ var contenders = append([]experiment{
 	{"drystone-python", 3, measurePython, pythonWorkloads},
 	{"celery", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
 	{"rq", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},
+	{"drystone-nodejs", 3, measureNodeJS, nodeJSWorkloads},
+	{"bullmq", 1, offerRedis(openBullMQBacklog).onRedis, nodeJSWorkloads},
 	{"drystone-log", 3, drystoneLog.start, libraryWorkloads},
 	// These workloads have clusters of their own, because idempotency keys and the goroutine stacks of
 	// 10,000 callers would burden the other workloads.

@@ -51,7 +51,7 @@ const peersGroup, librariesGroup = "peers", "libraries"
 // defaultGroups are the row groups that run unless -rows selects other rows.
 var defaultGroups = []string{
 	zonesGroup, peersGroup, librariesGroup, jobsGroup, pipelinesGroup, backlogGroup, kindsGroup,
-	groupsGroup, transactionsGroup, scriptsGroup, pythonGroup,
+	groupsGroup, transactionsGroup, scriptsGroup, pythonGroup, nodeJSGroup,
 }
 
 var rows = slices.Concat(
@@ -97,6 +97,7 @@ var rows = slices.Concat(
 	inGroup(transactionsGroup, transactionRows()),
 	inGroup(scriptsGroup, scriptRows(), valkeyRows()),
 	inGroup(pythonGroup, pythonRows()),
+	inGroup(nodeJSGroup, nodeJSRows()),
 	inGroup("large", []row{{
 		name: "items", title: "pushes and pops on 10 million items", metric: throughput,
 		ours: "drystone-items many", baselines: []series{"drystone-items few"},
