@@ -16,8 +16,8 @@ var (
 	// is split, and only the jobs that need the space wait for it.
 	errNoSpace = errors.New("the cluster is at its quota, or its disks or its memory are full")
 	// errNotAwaited reports an arrival for which no job is pending.
-	errNotAwaited = errors.New("no job waits for it: the part has arrived before, the wait has " +
-		"ended, or EnqueueWhen was not called first")
+	errNotAwaited = errors.New("no job waits for it: the part has arrived before or is " +
+		"misspelt, the wait has ended, or EnqueueWhen was not called first")
 )
 
 // isRefusal reports whether err, the outcome of a transaction, concerns its content. A revoked

@@ -93,14 +93,18 @@ export function classifySocketError(
   if (/ALERT_.*(CERTIFICATE|UNKNOWN_CA)/.test(code)) {
     return mistake(
       ` requires a valid client certificate (${code}). Check DRYSTONE_CLIENT_CERT, or the ` +
-        "option clientCert.",
+        "option clientCert, and that this is not a node's peer port.",
     );
   }
   if (!mayHaveArrived && /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code)) {
     return mistake(" does not use TLS. Use http://, and set no CA.");
   }
   if (!mayHaveArrived && /CERT|UNABLE_TO_|INVALID_(CA|PURPOSE)/.test(code)) {
-    return mistake(`: ${error.message}. Check DRYSTONE_CA, or the option ca.`);
+    // Node.js goes on to advise the system's CAs, to which a cluster's CA must not be added.
+    const problem = error.message.replace(/; if the root CA.*/s, "");
+    return mistake(
+      `: ${problem}. Check DRYSTONE_CA, or the option ca: it names the cluster's ca.pem.`,
+    );
   }
   const outcome = mayHaveArrived ? "unknown" : "not_applied";
   const failure = new Failure(`${endpoint.url}: ${error.message || code}`, outcome, "retry");

@@ -91,7 +91,8 @@ export class Job {
   setResult(value: unknown): void {
     this.stage((staged) => {
       if (!this.isRecorded) {
-        throw invalid("a result needs a worker with historyMs, and a job with a unique name");
+        const lacking = this.unique ? "a worker with historyMs" : "a job with a unique name";
+        throw invalid(`a result needs ${lacking}`);
       }
       const result = stringifyExactly(value, "the result");
       const bytes = Buffer.byteLength(result);

@@ -52,7 +52,8 @@ export class BackgroundThread {
 
   #spawn(): Worker {
     // The program's own flags, such as --input-type or a loader, do not apply to this code.
-    const worker = new Worker(source, { eval: true, execArgv: [] });
+    // It prints nothing, and piping its output would add listeners to the program's streams.
+    const worker = new Worker(source, { eval: true, execArgv: [], stdout: true, stderr: true });
     worker.postMessage(this.#settings); // NODE_DEBUG would print workerData, and with it the token
     worker.on("message", (notice: Addressed<Notice>) => {
       if (notice.type === "ended") {

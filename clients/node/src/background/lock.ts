@@ -117,7 +117,7 @@ export class LockHolder {
       }
       if (waitMs === 0 || waiting.aborted) {
         const failures = new Failures();
-        failures.add(new Failure("another process holds it", "not_applied", "none", "locked"));
+        failures.add(new Failure("it has another holder", "not_applied", "none", "locked"));
         throw failures;
       }
     }

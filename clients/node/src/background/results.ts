@@ -156,7 +156,8 @@ export class ResultSender {
       this.#context.reporter.report(
         `${job}: its part ${JSON.stringify(arrival.part)} for ${JSON.stringify(arrival.unique)} ` +
           `of stack ${JSON.stringify(arrival.stack)} is ignored, because no job waits for it: the ` +
-          "part has arrived before, the wait has ended, or enqueueWhen was not called first",
+          "part has arrived before or is misspelt, the wait has ended, or enqueueWhen was not " +
+          "called first",
       );
       return this.send([{ ...ending, staged: rest }]);
     }

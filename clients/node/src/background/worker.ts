@@ -1,7 +1,7 @@
 /**
  * The half of a worker that talks to the cluster. The other half, runner.ts, runs the handlers.
  *
- * One loop reserves a job for each free place, and another sends the results. Each batches all the
+ * One loop reserves a job for each free place, and a few send the results. Each batches all the
  * work that has accumulated during its last request, so batches grow with the load, without a timer.
  * While there is a backlog, a transaction of acks also reserves the next jobs, which is a refill.
  *
@@ -27,6 +27,10 @@ const overdueMs = 3_000;
 // A long poll lasts two thirds of a lease, within these bounds. Each empty one writes a log entry.
 const minPollMs = 2_000;
 const maxPollMs = 10_000;
+// Each sender takes a share of the results, so that the handlers of one share run while the cluster
+// commits another. With one sender, the two would take turns. Smaller shares cost too many requests.
+const maxSenders = 3;
+const minShare = 16;
 
 interface Seated {
   held: Held;
@@ -60,7 +64,7 @@ export class QueueWorker {
   /** The places that have a job, or that a refill is about to fill. */
   #busy = 0;
   #endings: Ending[] = [];
-  #isSending = false;
+  #senders = 0;
   /** The last reserve has got all the jobs that it has asked for. */
   #hasBacklog = false;
   #giveUpAt = Infinity;
@@ -243,17 +247,19 @@ export class QueueWorker {
     return seat;
   }
 
+  /** Sends the results that have accumulated, unless all senders are busy. */
   async #sendEndings(): Promise<void> {
-    if (this.#isSending) {
+    if (this.#senders === maxSenders) {
       return;
     }
-    this.#isSending = true;
+    const share = Math.max(minShare, Math.ceil(this.#spec.concurrency / maxSenders));
+    this.#senders++;
     while (this.#endings.length > 0) {
-      const batches = planTransactions(this.#endings);
-      this.#endings = [];
+      const batches = planTransactions(this.#endings.splice(0, share));
+      void this.#sendEndings(); // another sender takes the rest
       await inParallel(batches, (batch) => this.#sendBatch(batch));
     }
-    this.#isSending = false;
+    this.#senders--;
   }
 
   async #sendBatch(batch: Ending[]): Promise<void> {
