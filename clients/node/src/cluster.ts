@@ -7,6 +7,7 @@ import { now } from "./board.ts";
 import { type Attempt, Connections, type Response } from "./connection.ts";
 import { classifyResponse, Failure, parseObject } from "./failure.ts";
 import { loadTls, type Settings } from "./settings.ts";
+import { Turns } from "./turns.ts";
 
 /** A node has this long to commit a request. */
 export const defaultTimeoutMs = 3_000;
@@ -83,6 +84,16 @@ export class Failures extends Error {
   }
 }
 
+/** Returns the failures of a request whose first attempt has never had its turn. */
+function busyFailures(): Failures {
+  const failures = new Failures();
+  const problem =
+    "earlier calls have kept all connections of this client busy. Check that the cluster runs, " +
+    "and use enqueueMany for many jobs.";
+  failures.add(new Failure(problem, "not_applied", "none"));
+  return failures;
+}
+
 /** Waits for about `backoffMs`, or until the signal aborts, and returns the next backoff. */
 export async function backOff(backoffMs = minBackoffMs, signal?: AbortSignal): Promise<number> {
   await delay(backoffMs * (0.5 + Math.random() / 2), undefined, { signal }).catch(() => undefined);
@@ -92,16 +103,18 @@ export async function backOff(backoffMs = minBackoffMs, signal?: AbortSignal): P
 /** Sends requests to the node that has replied last. Each thread has its own. */
 export class Cluster {
   readonly #all: Connections[];
+  readonly #turns: Turns;
   #current = 0;
   #maxValueBytes = 0; // as last read; 0 until then
 
-  /** Opens up to `maxSockets` connections to each endpoint. An invalid TLS file is a TypeError. */
+  /** Makes up to `maxSockets` attempts at a time. An invalid TLS file is a TypeError. */
   constructor(settings: Settings, maxSockets: number) {
     const usesTls = settings.endpoints.some((endpoint) => endpoint.usesTls);
     const reload = usesTls ? followTlsFiles(settings) : () => loadTls(settings);
     this.#all = settings.endpoints.map(
       (e) => new Connections(e, settings.token, reload, maxSockets),
     );
+    this.#turns = new Turns(maxSockets);
   }
 
   get size(): number {
@@ -118,6 +131,13 @@ export class Cluster {
     let unusable = 0; // the number of consecutive endpoints that would fail again
     let timeouts = 0;
     while (!signal?.aborted) {
+      if (!this.#turns.tryTake()) {
+        const waitMs = Math.max(deadline - performance.now(), timeoutMs);
+        if (!(await this.#turns.wait(waitMs, signal))) {
+          throw failures ?? busyFailures();
+        }
+        position = failures ? position : this.#current; // the calls ahead may have failed over
+      }
       const connections = this.#at(position);
       let failure: Failure;
       try {
@@ -129,6 +149,8 @@ export class Cluster {
           throw error;
         }
         failure = error;
+      } finally {
+        this.#turns.release();
       }
       failures ??= new Failures();
       failures.add(failure);

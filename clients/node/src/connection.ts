@@ -162,6 +162,10 @@ function exchange(
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
     const { method, body, signal } = attempt;
+    if (signal?.aborted) {
+      reject(classifySocketError(endpoint, new Error("the call was cancelled"), false));
+      return;
+    }
     const { host, port } = endpoint;
     const headers = { Host: endpoint.authority, ...attempt.headers };
     const path = endpoint.prefix + attempt.target;

@@ -12,7 +12,7 @@ import {
 
 import { empty, startNode } from "./support/node.ts";
 import { outage, startProxy } from "./support/proxy.ts";
-import { concurrently, rejection, setUp } from "./support/rig.ts";
+import { concurrently, rejection, setUp, until } from "./support/rig.ts";
 
 const node = await startNode();
 const hourMs = 3_600_000;
@@ -151,6 +151,24 @@ suite("enqueue", concurrently, () => {
     await Promise.all(range(1000).map((value) => queue.enqueue(value, { retryForMs: Infinity })));
     const values = (await node.waiting("concurrent")).map(Number).sort((a, b) => a - b);
     assert.deepEqual(values, range(1000));
+  });
+
+  test("sends 256 calls of a burst, and never those that give up meanwhile", async (t) => {
+    const { queue, proxy, name } = await setUp(t, node);
+    const gate = Promise.withResolvers<undefined>();
+    proxy.fault = (exchange) => gate.promise.then(() => exchange.pass());
+    const burst = range(600).map((value) => queue.enqueue(value, { retryForMs: Infinity }));
+    const leaving = new AbortController();
+    const cancelled = rejection(queue.enqueue(-1, { signal: leaving.signal }), RefusedError);
+    const late = rejection(queue.enqueue(-2, { retryForMs: 0 }), RefusedError);
+    await until("256 calls have arrived", () => proxy.exchanges.length >= 256);
+    leaving.abort();
+    assert.equal((await cancelled).code, "cancelled");
+    assert.match((await late).message, /all connections of this client busy/);
+    gate.resolve(undefined);
+    await Promise.all(burst);
+    const values = (await node.waiting(name)).map(Number).sort((a, b) => a - b);
+    assert.deepEqual(values, range(600));
   });
 });
 
