@@ -2,10 +2,11 @@
  * The memory that the two threads share, with a seat for each running job or held lock. Messages
  * would not do: a blocked event loop receives none, and yet its handler may check the lease.
  */
+import { hrtime } from "./clock.ts";
 
 /** Returns the milliseconds on a monotonic clock that all threads share. */
 export function now(): number {
-  const [seconds, nanoseconds] = process.hrtime();
+  const [seconds, nanoseconds] = hrtime();
   return seconds * 1e3 + nanoseconds / 1e6;
 }
 

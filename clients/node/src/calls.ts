@@ -1,4 +1,5 @@
 /** Sends the requests of a program's own calls, and turns their failures into its errors. */
+import { performance } from "./clock.ts";
 import { type Cluster, Failures, type Persistence, type Reply, type Request } from "./cluster.ts";
 import { RefusedError, UnknownOutcomeError } from "./errors.ts";
 import type { CallOptions } from "./options.ts";

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { SecureContext } from "node:tls";
 
 import { now } from "./board.ts";
+import { performance } from "./clock.ts";
 import { type Attempt, Connections, type Response } from "./connection.ts";
 import { classifyResponse, Failure, parseObject } from "./failure.ts";
 import { loadTls, type Settings } from "./settings.ts";

@@ -4,6 +4,7 @@ import { connect, isIP } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, type SecureContext } from "node:tls";
 
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from "./clock.ts";
 import { classifyResponse, classifySocketError, Failure } from "./failure.ts";
 import type { Endpoint } from "./settings.ts";
 

@@ -5,6 +5,7 @@
 import { cutText, tenYearsMs } from "./arguments.ts";
 import { Board } from "./board.ts";
 import type { Shared } from "./client.ts";
+import { clearTimeout, performance, setImmediate, setTimeout } from "./clock.ts";
 import { describeThrown, GiveUp, LeaseLostError, RetryAfter } from "./errors.ts";
 import { isStagingError, Job } from "./job.ts";
 import type { Delivery, Notice, Result, WorkSpec } from "./messages.ts";

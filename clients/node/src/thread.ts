@@ -2,6 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { Worker } from "node:worker_threads";
 
+import { clearTimeout, setTimeout } from "./clock.ts";
 import { RefusedError } from "./errors.ts";
 import type { Addressed, Command, Notice } from "./messages.ts";
 import type { Settings } from "./settings.ts";

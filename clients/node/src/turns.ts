@@ -2,9 +2,8 @@
  * Bounds the attempts that are under way. An http.Agent would not do: it counts a connection only
  * after its handshake, so each call of a burst would open one.
  */
-import { clearTimeout, setTimeout } from "node:timers";
-
 import { maxTimerMs } from "./arguments.ts";
+import { clearTimeout, setTimeout } from "./clock.ts";
 
 export class Turns {
   #free: number;

@@ -31,6 +31,13 @@ suite("a process", concurrently, () => {
     assert.deepEqual(await node.counts(name), empty);
   });
 
+  test("enqueues and works under a test's fake timers", async (t) => {
+    const [program, name] = await start(t, "useFakeTimers");
+    await program.endsWith(0);
+    assert.equal(program.stdout, "ran\n");
+    assert.deepEqual(await node.counts(name), empty);
+  });
+
   test("keeps a lock through a blocked event loop", async (t) => {
     const [program, name] = await start(t, "blockInLock");
     await program.prints("running");

@@ -62,6 +62,17 @@ const programs: Record<string, () => Promise<unknown>> = {
     reportIfKeptAlive();
   },
 
+  async useFakeTimers() {
+    mock.timers.enable();
+    mock.method(process, "hrtime", () => [0, 0]);
+    await queue.enqueue(1);
+    const handler = (): void => {
+      block(600); // the background thread checks killAfterMs meanwhile
+      print("ran");
+    };
+    await queue.work(handler, { untilEmpty: true, killAfterMs: 60_000 });
+  },
+
   blockForLeases: () =>
     queue.work(
       (_, job) => {
