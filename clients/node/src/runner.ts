@@ -98,7 +98,8 @@ export class Runner {
     } else if (notice.type === "lost") {
       const running = this.#running.get(notice.lease);
       running?.job.abort(new LeaseLostError(notice.reason));
-      if (running && notice.isOverdue) {
+      // killAfterMs applies only to a job that has a seat.
+      if (running && notice.isOverdue && !this.#spec.killAfterMs) {
         this.#release(running);
         this.#send({ seat: running.seat, outcome: "returned" });
       }

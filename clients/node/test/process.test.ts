@@ -89,6 +89,12 @@ suite("a process", concurrently, () => {
     await until("the job returns", async () => (await node.nextDelivery(name)) === 2);
   });
 
+  test("is killed after killAfterMs although its job has failed as overdue", async (t) => {
+    const [program] = await start(t, "blockWhenOverdue", "job");
+    await program.endsWith("SIGKILL");
+    assert.match(program.stderr, /still runs after killAfterMs/);
+  });
+
   test("is killed after killAfterMs although its log is closed", async (t) => {
     const [program] = await start(t, "backtrack", "job");
     program.child.stderr.destroy();

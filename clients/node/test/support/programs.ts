@@ -122,6 +122,17 @@ const programs: Record<string, () => Promise<unknown>> = {
     await queue.work(() => /^(a+)+$/.test(`${"a".repeat(100)}!`), { killAfterMs: 100, leaseMs });
   },
 
+  /** The handler hangs with a free event loop, and blocks that only after its job has failed. */
+  async blockWhenOverdue() {
+    const overdue = Promise.withResolvers();
+    const handler = async (): Promise<void> => {
+      await overdue.promise;
+      await delay(100);
+      block(Infinity);
+    };
+    await queue.work(handler, { timeoutMs: 50, killAfterMs: 4_500, onError: overdue.resolve });
+  },
+
   ignoreSignals: () => queue.work(waitUntilTold),
 
   async handleSignals() {
