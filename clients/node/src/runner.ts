@@ -208,6 +208,11 @@ export class Runner {
 
   /** Sends a result to the background thread, with all others of this turn of the event loop. */
   #send(result: Result): void {
+    if (this.#spec.killAfterMs) {
+      // The next handler of this turn may never return, and the kill would make this job run again.
+      this.#task.send({ type: "results", results: [result] });
+      return;
+    }
     if (this.#results.push(result) > 1) {
       return;
     }

@@ -89,6 +89,14 @@ suite("a process", concurrently, () => {
     await until("the job returns", async () => (await node.nextDelivery(name)) === 2);
   });
 
+  test("acknowledges the jobs that end just before one that killAfterMs will kill", async (t) => {
+    const [, name] = await start(t, "blockAfterQuickJobs", "a", "b", "c", "block");
+    await until("only the last job is left", async () => {
+      const { size, reserved } = await node.counts(name);
+      return size === 0 && reserved === 1;
+    });
+  });
+
   test("is killed after killAfterMs although its job has failed as overdue", async (t) => {
     const [program] = await start(t, "blockWhenOverdue", "job");
     await program.endsWith("SIGKILL");

@@ -133,6 +133,15 @@ const programs: Record<string, () => Promise<unknown>> = {
     await queue.work(handler, { timeoutMs: 50, killAfterMs: 4_500, onError: overdue.resolve });
   },
 
+  /** The first job is reserved alone, and the others together. */
+  blockAfterQuickJobs: () =>
+    queue.work(
+      (value) => {
+        block(value === "block" ? Infinity : 0);
+      },
+      { concurrency: 10, killAfterMs: 1e9 },
+    ),
+
   ignoreSignals: () => queue.work(waitUntilTold),
 
   async handleSignals() {
