@@ -1,4 +1,6 @@
 /** The options of a worker. */
+import { isMainThread } from "node:worker_threads";
+
 import {
   checkCount,
   checkFunction,
@@ -10,6 +12,7 @@ import {
 } from "./arguments.ts";
 import { Board } from "./board.ts";
 import type { ErrorListener } from "./client.ts";
+import { invalid } from "./errors.ts";
 import type { Job } from "./job.ts";
 import type { WorkSpec } from "./messages.ts";
 
@@ -87,6 +90,9 @@ const optionNames: (keyof WorkOptions)[] = [
 /** Fills in the defaults of the options, or throws a RefusedError. */
 export function toWorkSpec(stack: string, options: WorkOptions): WorkSpec {
   checkOptions(options, optionNames);
+  if (options.handleSignals && !isMainThread) {
+    throw invalid("only the main thread receives signals: pass signal in place of handleSignals");
+  }
   checkMs("stopTimeoutMs", options.stopTimeoutMs, 0, maxTimerMs);
   if (options.onError !== undefined) {
     checkFunction("onError", options.onError);

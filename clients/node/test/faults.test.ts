@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { suite, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { Worker } from "node:worker_threads";
 
-import { Client, type Job, LeaseLostError, Queue, RefusedError } from "drystone";
+import { Client, GiveUp, type Job, LeaseLostError, Queue, RefusedError } from "drystone";
 
 import { empty, startNode } from "./support/node.ts";
 import { outage } from "./support/proxy.ts";
@@ -196,5 +198,40 @@ suite("a worker with faults", concurrently, () => {
     await until("all polls are open", () => proxy.exchanges.filter((e) => e.isOpen).length >= 300);
     stop.abort();
     await Promise.all(workers);
+  });
+});
+
+suite("a worker that cannot do its job", concurrently, () => {
+  test("reports a link that is too slow for its lease", async (t) => {
+    const { queue, proxy, errors, work, stop } = await setUp(t, node);
+    await queue.enqueue("a");
+    proxy.fault = async (exchange) => {
+      await delay(120);
+      await exchange.pass();
+    };
+    const working = work(never, { leaseMs: 200, backoffMs: 0, maxDeliveries: Infinity });
+    await until("it reports", () => errors.some(({ message }) => message.includes("leaseMs")));
+    stop();
+    await working;
+  });
+
+  test("reports that its queue cannot have dead letters", async (t) => {
+    const { client, name, errors } = await setUp(t, node);
+    const queue = new Queue(client, name.padEnd(512, "x"));
+    await queue.enqueue("a");
+    const handler = (_: unknown, job: Job): void => {
+      if (job.deliveries === 1) {
+        throw new GiveUp("no");
+      }
+    };
+    await queue.work(handler, { untilEmpty: true, backoffMs: 0 });
+    assert.ok(errors.some(({ message }) => message.includes("instead of becoming a dead letter")));
+  });
+
+  test("refuses handleSignals outside the main thread", async () => {
+    const program = `import(${JSON.stringify(import.meta.resolve("drystone"))}).then(
+      ({ Client, Queue }) => new Queue(new Client(), "q").work(() => {}, { handleSignals: true }))`;
+    const [error] = (await once(new Worker(program, { eval: true }), "error")) as [Error];
+    assert.match(error.message, /only the main thread/);
   });
 });

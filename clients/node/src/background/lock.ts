@@ -21,7 +21,14 @@ import {
   transactionRequest,
 } from "../transaction.ts";
 import { awaitFreeKey, awaitOtherValue } from "./lockwatch.ts";
-import { attemptTimeoutMs, giveUpShare, hasPassed, renewalShare, sendRenewal } from "./renewal.ts";
+import {
+  attemptTimeoutMs,
+  giveUpShare,
+  hasPassed,
+  renewalShare,
+  sendRenewal,
+  slowRenewal,
+} from "./renewal.ts";
 import type { Reporter } from "./reporter.ts";
 
 /** An attempt may outlast `waitMs` by this time, so that even 0 acquires a lock that is free. */
@@ -154,6 +161,9 @@ export class LockHolder {
     for (let share = renewalShare; this.#mayHold; share = 2 * renewalShare) {
       if (!hasPassed(share, this.#sentAt, ttlMs)) {
         return Number(reply.results[0]?.revision.slice("r".length));
+      }
+      if (share > renewalShare) {
+        this.#reporter.reportRetry(slowRenewal("the wait for a lock goes on", "ttlMs"));
       }
       this.#mayHold = await this.#renew(persistence);
     }

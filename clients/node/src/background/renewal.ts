@@ -39,3 +39,8 @@ export async function sendRenewal(
 export function hasPassed(share: number, sentAt: number, ttlMs: number): boolean {
   return now() - sentAt >= share * ttlMs;
 }
+
+/** Returns the report of a renewal whose reply has come too late for the work to begin. */
+export function slowRenewal(subject: string, option: string): string {
+  return `${subject}, because a renewal takes more than half of ${option}: raise that option`;
+}

@@ -3,7 +3,7 @@ import { cutText } from "../arguments.ts";
 import { backOff, Failures, type Persistence, type Reply } from "../cluster.ts";
 import { RefusedError } from "../errors.ts";
 import { hasLeaseEnded } from "../failure.ts";
-import { readFanIn } from "../fanin.ts";
+import { deadStack, readFanIn } from "../fanin.ts";
 import type { WorkSpec } from "../messages.ts";
 import {
   type Step,
@@ -101,7 +101,14 @@ export class ResultSender {
     try {
       const arrival = first.staged?.arrival;
       if (!arrival) {
-        await this.#write({ then: resultSteps(spec, batch) }, persistence);
+        const then = resultSteps(spec, batch);
+        const { json } = await this.#write<{ dead_blocked?: boolean }>({ then }, persistence);
+        if (json.results.some((result) => result.dead_blocked)) {
+          this.#context.reporter.report(
+            `a job is retried instead of becoming a dead letter, because ` +
+              `${JSON.stringify(deadStack(spec.stack))} is too long, or is not a stack`,
+          );
+        }
         return undefined;
       }
       const fanIn = await readFanIn(writer.cluster, arrival, writer.reporting(persistence));

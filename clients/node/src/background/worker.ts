@@ -16,7 +16,7 @@ import type { Delivery, Item, Result, WorkSpec } from "../messages.ts";
 import { inParallel, Wakeup } from "./batches.ts";
 import { type Ending, planTransactions } from "./commit.ts";
 import { type Held, Leases } from "./leases.ts";
-import { hasPassed, renewalShare } from "./renewal.ts";
+import { hasPassed, renewalShare, slowRenewal } from "./renewal.ts";
 import type { Reporter } from "./reporter.ts";
 import { type Reserved, Reserver, shortPollMs } from "./reserver.ts";
 import { ResultSender } from "./results.ts";
@@ -221,6 +221,9 @@ export class QueueWorker {
       const late = leases.filter((held) => !held.isLost && hasPassed(share, held.sentAt, leaseMs));
       if (late.length === 0) {
         break;
+      }
+      if (share > renewalShare) {
+        this.#reporter.reportRetry(slowRenewal("the worker keeps renewing jobs", "leaseMs"));
       }
       await this.#leases.renew(late, this.#stop.signal);
     }
