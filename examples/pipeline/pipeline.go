@@ -39,6 +39,13 @@ func named(o Order) client.EnqueueOptions {
 	return client.EnqueueOptions{Unique: o.ID, Keep: 7 * 24 * time.Hour}
 }
 
+func (p *Pipeline) charge(_ context.Context, o Order, job *client.Job) error {
+	payment := "pay-" + o.ID // from your payment provider
+	return errors.Join(job.SetResult(payment),
+		p.invoices.EnqueueOnAck(job, o, named(o)),
+		p.stock.EnqueueOnAck(job, o, named(o)))
+}
+
 // Place starts the pipeline. After an error, it is safe to call it again.
 func (p *Pipeline) Place(ctx context.Context, o Order) error {
 	if _, err := p.mails.EnqueueWhen(ctx, []string{"invoice", "stock"}, o, named(o)); err != nil {
@@ -48,19 +55,8 @@ func (p *Pipeline) Place(ctx context.Context, o Order) error {
 	return err
 }
 
-func (p *Pipeline) charge(_ context.Context, o Order, job *client.Job) error {
-	payment := "pay-" + o.ID // from your payment provider
-	return errors.Join(job.SetResult(payment),
-		p.invoices.EnqueueOnAck(job, o, named(o)),
-		p.stock.EnqueueOnAck(job, o, named(o)))
-}
-
 func (p *Pipeline) writeInvoice(_ context.Context, o Order, job *client.Job) error {
 	return errors.Join(job.SetResult("INV-"+o.ID), p.mails.Arrive(job, o.ID, "invoice"))
-}
-
-func (p *Pipeline) reserveStock(_ context.Context, o Order, job *client.Job) error {
-	return p.mails.Arrive(job, o.ID, "stock")
 }
 
 func (p *Pipeline) mail(ctx context.Context, o Order, _ *client.Job) error {
@@ -69,6 +65,10 @@ func (p *Pipeline) mail(ctx context.Context, o Order, _ *client.Job) error {
 		return err
 	}
 	return p.sendMail(fmt.Sprintf("order %s is on its way, with invoice %s", o.ID, invoice))
+}
+
+func (p *Pipeline) reserveStock(_ context.Context, o Order, job *client.Job) error {
+	return p.mails.Arrive(job, o.ID, "stock")
 }
 
 // Work runs all steps until ctx ends, or until one worker fails. Any number of hosts may call it.
