@@ -9,6 +9,8 @@ export class Turns {
   #free: number;
   /** Oldest first. */
   readonly #waiters = new Set<(hasTurn: boolean) => void>();
+  /** A new iterator would step over all deleted waiters, so a burst would take quadratic time. */
+  readonly #unserved = this.#waiters.values();
 
   constructor(count: number) {
     this.#free = count;
@@ -42,9 +44,9 @@ export class Turns {
   }
 
   release(): void {
-    const [oldest] = this.#waiters;
-    if (oldest) {
-      oldest(true);
+    // An iterator that has reached the end would miss all later waiters.
+    if (this.#waiters.size > 0) {
+      this.#unserved.next().value?.(true);
     } else {
       this.#free++;
     }

@@ -153,6 +153,13 @@ suite("enqueue", concurrently, () => {
     assert.deepEqual(values, range(1000));
   });
 
+  test("serves a second burst after the first has ended", async (t) => {
+    const { queue, name } = await setUp(t, node);
+    await Promise.all(range(300).map((value) => queue.enqueue(value)));
+    await Promise.all(range(300).map((value) => queue.enqueue(value)));
+    assert.equal((await node.counts(name)).size, 600);
+  });
+
   test("sends 256 calls of a burst, and never those that give up meanwhile", async (t) => {
     const { queue, proxy, name } = await setUp(t, node);
     const gate = Promise.withResolvers<undefined>();
