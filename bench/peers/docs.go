@@ -207,7 +207,6 @@ var headlines = []struct{ row, title, peer string }{
 	{"drain/100/0ms:2KB", "drain jobs of 2 KB, 100 at once", "River"},
 	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
 	{"jobs/nats/64", "the same, against a replicated queue", "JetStream"},
-	{"pipelines/256", "pipelines of two jobs, 256 producers", "River"},
 	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
 	{"transactions/1", "the same, enqueued in SQL transactions", "River"},
 	{"client/64", "writes with both Go clients, 64 callers", "etcd"},

@@ -52,7 +52,8 @@ export interface WorkOptions {
   /**
    * Kills the process with SIGKILL if a job still runs after this time, as in an endless loop.
    * Something must then restart the process. As process 1 of a container, it needs an init process.
-   * With this option, a job that ignores `timeoutMs` counts towards `concurrency` until it ends.
+   * With this option, a job that ignores `timeoutMs` counts towards `concurrency`, and delays a
+   * stop, until it ends.
    */
   killAfterMs?: number | undefined;
   /** How long a job stays reserved after its worker has died: 100 ms to 24 days, by default 30 s. */
