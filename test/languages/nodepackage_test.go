@@ -11,8 +11,8 @@ import (
 )
 
 // The Node.js package passes its own tests, in clients/node/test, which start their own nodes.
+// They fill the machine and use real timeouts, so this test is not parallel.
 func TestNodePackage(t *testing.T) {
-	t.Parallel()
 	slow.Needs(t, "openssl")
 	// With --test-force-exit, a worker that a failed test has left behind cannot hang the run.
 	command := exec.CommandContext(t.Context(), "node", "--test", "--test-force-exit",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import {
   Client,
@@ -155,8 +156,9 @@ suite("enqueue", concurrently, () => {
 
   test("serves a second burst after the first has ended", async (t) => {
     const { queue, name } = await setUp(t, node);
-    await Promise.all(range(300).map((value) => queue.enqueue(value)));
-    await Promise.all(range(300).map((value) => queue.enqueue(value)));
+    const enqueue = (value: number): unknown => queue.enqueue(value, { retryForMs: Infinity });
+    await Promise.all(range(300).map(enqueue));
+    await Promise.all(range(300).map(enqueue));
     assert.equal((await node.counts(name)).size, 600);
   });
 
@@ -168,8 +170,9 @@ suite("enqueue", concurrently, () => {
     const leaving = new AbortController();
     const cancelled = rejection(queue.enqueue(-1, { signal: leaving.signal }), RefusedError);
     const late = rejection(queue.enqueue(-2, { retryForMs: 0 }), RefusedError);
-    await until("256 calls have arrived", () => proxy.exchanges.length >= 256);
+    await nextTurn(); // all calls have begun, and no attempt can have timed out
     leaving.abort();
+    await until("256 calls have arrived", () => proxy.exchanges.length >= 256);
     assert.equal((await cancelled).code, "cancelled");
     assert.match((await late).message, /all connections of this client busy/);
     gate.resolve(undefined);
