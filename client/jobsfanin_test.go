@@ -382,6 +382,8 @@ func TestFanInAckThroughLongOutage(t *testing.T) {
 		r.loseReplyInLongOutage()
 		o := client.WorkOptions{History: time.Hour}
 		r.drain(r.queue("first"), o, func(v string, j *client.Job) error {
+			// A quick job frees its slot early, and Work could then end before the outage does.
+			time.Sleep(time.Second)
 			return errors.Join(j.SetResult(v), r.queue("mail").Arrive(j, "7", v))
 		})
 		if r.reported("has not written") > 0 || r.reported("were written") != 1 {
