@@ -61,7 +61,8 @@ func TestFanInOfTenThousand(t *testing.T) {
 		}
 		all.Wait()
 		r.expectHistory(sum, "all", "pending [0] 0")
-		if r.expectSize("sum", 0); r.reported("ignored") != 19 {
+		r.expectSize("sum", 0)
+		if r.reported("ignored") != 19 {
 			r.Error(r.reports)
 		}
 		r.fill(rows, "0")
@@ -123,7 +124,8 @@ func TestFanInLateMembers(t *testing.T) {
 		r.expectHistory(mail, "late", "dead [b] 0")
 		requeue(members, "late b")
 		work()
-		if r.expectSize("mail", 2); r.reported("ignored") != 2 {
+		r.expectSize("mail", 2)
+		if r.reported("ignored") != 2 {
 			r.Error(r.reports)
 		}
 		requeue(mail, "late")
@@ -186,7 +188,8 @@ func TestFanInAtTheQuota(t *testing.T) {
 		stop := make(chan struct{})
 		time.AfterFunc(time.Minute, func() { close(stop) })
 		r.drain(rows, client.WorkOptions{Concurrency: 4, History: time.Hour, Drain: stop}, arrive)
-		if r.expectSize("sum", 0); r.reported("until there is space") == 0 {
+		r.expectSize("sum", 0)
+		if r.reported("until there is space") == 0 {
 			r.Error(r.reports)
 		}
 		_, err := r.c.Delete(r.Context(), "ballast", client.DeleteOptions{})
@@ -324,7 +327,8 @@ func TestFanInWithTakenName(t *testing.T) {
 		r.drain(members, client.WorkOptions{}, func(v string, j *client.Job) error {
 			return mail.Arrive(j, v, "a")
 		})
-		if r.expectSize("mail", 2); len(r.reports) != 1 ||
+		r.expectSize("mail", 2)
+		if len(r.reports) != 1 ||
 			r.reported(`"during" of stack "mail" was not added`) != 1 {
 			r.Error(r.reports)
 		}
@@ -369,7 +373,8 @@ func TestFanInLastBatchThroughLongOutage(t *testing.T) {
 			sleepToSharedEnd()
 			return r.queue("mail").Arrive(j, "7", v)
 		})
-		if r.expectSize("mail", 1); r.reported("is ignored") > 0 {
+		r.expectSize("mail", 1)
+		if r.reported("is ignored") > 0 {
 			r.Error(r.reports)
 		}
 	})
@@ -418,7 +423,8 @@ func TestFanInSharesBatchWithOtherResults(t *testing.T) {
 		})
 		r.expectSize("mail", 1)
 		r.expectSize("next", 4)
-		if r.expectSize("members.dead", 4); runs.Load() != 12 {
+		r.expectSize("members.dead", 4)
+		if runs.Load() != 12 {
 			r.Error(runs.Load(), "runs")
 		}
 	})

@@ -102,7 +102,8 @@ func TestHistoryOfFailuresLeavesSpaceForLocks(t *testing.T) {
 		r.reachQuota()
 		o := client.WorkOptions{History: time.Minute, Worker: "w", MaxDeliveries: 1}
 		r.drain(q, o, func(string, *client.Job) error { return errors.New("x") })
-		if r.expectSize("q.dead", 1000); r.reported("not recorded") == 0 {
+		r.expectSize("q.dead", 1000)
+		if r.reported("not recorded") == 0 {
 			r.Fatal("the records have not used up their space")
 		}
 		for _, name := range pipeNames(60) {

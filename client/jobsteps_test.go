@@ -72,7 +72,8 @@ func TestFollowUpRefusalConcernsOneJob(t *testing.T) {
 			return r.queue("next").EnqueueOnAck(j, v, client.EnqueueOptions{})
 		})
 		r.expectSize("next", 98)
-		if r.expectSize("first.dead", 2); runs.Load() != 100 {
+		r.expectSize("first.dead", 2)
+		if runs.Load() != 100 {
 			r.Error(runs.Load(), "runs")
 		}
 		if h := r.expectHistory(first, "50", "dead [] 1"); !strings.Contains(h.Error, "wrong_type") ||
@@ -108,7 +109,8 @@ func TestFollowUpsAtTheQuota(t *testing.T) {
 		}
 		r.setQuota(100 << 20)
 		chaining.Wait()
-		if r.expectSize("next", 100); runs.Load() != 100 {
+		r.expectSize("next", 100)
+		if runs.Load() != 100 {
 			r.Error(runs.Load(), "runs")
 		}
 	})
@@ -288,7 +290,8 @@ func TestFollowUpsFitTheirTransactions(t *testing.T) {
 			return r.queue("next").EnqueueOnAck(j, v, client.EnqueueOptions{})
 		})
 		r.expectSize("sum", 1)
-		if r.expectSize("next", 400); refusals.count.Load() > 0 {
+		r.expectSize("next", 400)
+		if refusals.count.Load() > 0 {
 			r.Error(refusals.count.Load(), "transactions were refused")
 		}
 	})
@@ -325,7 +328,8 @@ func TestFollowUpLosesLeaseAtTheQuota(t *testing.T) {
 			}
 			return r.queue("next").EnqueueOnAck(j, strings.Repeat("x", 500<<10), client.EnqueueOptions{})
 		})
-		if r.expectSize("next", 1); r.reported("may run again") != 1 {
+		r.expectSize("next", 1)
+		if r.reported("may run again") != 1 {
 			r.Error(r.reports)
 		}
 	})
@@ -355,7 +359,8 @@ func TestFollowUpRecordPassesOneFullNode(t *testing.T) {
 		})
 		o := client.WorkOptions{History: time.Hour}
 		r.drain(r.queue("first"), o, func(v string, j *client.Job) error { return j.SetResult(v) })
-		if r.expectResult(first, "a", "a"); full.left.Load() == math.MaxInt64 {
+		r.expectResult(first, "a", "a")
+		if full.left.Load() == math.MaxInt64 {
 			r.Error("the full node was not asked")
 		}
 	})
@@ -375,7 +380,8 @@ func TestFollowUpsShareRequestsOfBoundedSize(t *testing.T) {
 			time.Sleep(time.Second)
 			return r.queue("next").EnqueueOnAck(j, strings.Repeat("x", 100<<10), client.EnqueueOptions{})
 		})
-		if r.expectSize("next", 40); sizes.largest > 300<<10 {
+		r.expectSize("next", 40)
+		if sizes.largest > 300<<10 {
 			r.Error("a request had", sizes.largest, "bytes")
 		}
 	})
