@@ -53,8 +53,11 @@ type Relay struct {
 // Run moves jobs until ctx ends. It polls an empty table every 100 ms, and sooner after an
 // [Enqueue] in its own process. It logs each error of [Relay.Move], and tries again.
 //
-// After ctx has ended, it takes up to 5 s to finish its batch, or to give the rows back. Close DB
-// and Client only after Run has returned.
+// If lone jobs without Unique follow each other closely, Run deletes their rows together, every
+// 50 ms. It does that only if Keep exceeds Lease by ten minutes or more.
+//
+// After ctx has ended, it takes up to 5 s to finish its batch or to give the rows back, and to
+// delete the rows that it has moved. Close DB and Client only after Run has returned.
 func (r Relay) Run(ctx context.Context) {
 	t, err := r.prepare()
 	if err != nil {
@@ -66,8 +69,10 @@ func (r Relay) Run(ctx context.Context) {
 	}
 	p := newPoller(t.name)
 	defer p.close()
+	later := r.startDeleter(ctx, t)
+	defer later.close()
 	for ctx.Err() == nil {
-		moved, err := r.move(ctx, t)
+		moved, err := r.move(ctx, t, later)
 		if err != nil && ctx.Err() == nil {
 			r.log(ctx, err)
 		}
@@ -105,7 +110,7 @@ func (r Relay) Move(ctx context.Context) (moved int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return r.move(ctx, t)
+	return r.move(ctx, t, nil)
 }
 
 // prepare checks the fields, sets their defaults, and returns the table. It sends no statement.
@@ -127,62 +132,74 @@ func (r *Relay) prepare() (t *table, err error) {
 	return t, err
 }
 
-func (r Relay) move(ctx context.Context, t *table) (moved int, failures error) {
-	stacks, failures := t.listStacks(ctx)
-	if err := t.checkPolicies(ctx); err != nil {
-		failures = errors.Join(failures, err)
-	}
-	for _, stack := range stacks {
+// move is Move. If later is not nil, move may leave the rows of enqueued jobs to it.
+func (r Relay) move(ctx context.Context, t *table, later *deleter) (moved int, failures error) {
+	for claimed := (claim{hasLaterStack: true}); claimed.hasLaterStack; {
 		if ctx.Err() != nil {
 			return moved, errors.Join(failures, t.name.explain(cannotRead, ctx.Err()))
 		}
-		count, err := r.moveBatch(ctx, t, stack)
+		var count int
+		var err error
+		claimed, count, err = r.moveNext(ctx, t, later, claimed.stack)
 		moved += count
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("stack %q: %w", stack, err))
+		if err != nil && claimed.stack != "" {
+			err = fmt.Errorf("stack %q: %w", claimed.stack, err)
 		}
+		failures = errors.Join(failures, err)
 		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unauthenticated" {
 			break // the other stacks would be refused too
 		}
 	}
-	return moved, failures
+	if ctx.Err() != nil {
+		return moved, failures
+	}
+	return moved, errors.Join(failures, t.checkPolicies(ctx))
 }
 
-// moveBatch enqueues a batch, marks its invalid rows, and deletes the confirmed rows. It gives back
-// the rows that remain, unless they may be the cause of the failure.
-func (r Relay) moveBatch(stop context.Context, t *table, stack string) (moved int, failures error) {
+// moveNext claims a batch of the next stack after previous. It enqueues the batch, marks its
+// invalid rows, and deletes the confirmed rows. It gives back the rows that remain, unless they may
+// be the cause of the failure.
+func (r Relay) moveNext(stop context.Context, t *table, later *deleter, previous string) (
+	claimed claim, moved int, failures error,
+) {
 	// When the context stop ends, give the request a moment to finish. A request that was canceled
 	// could still take effect, and its retry could then enqueue a job twice.
 	ctx, cancel := withGrace(stop, sendGrace, r.Lease)
 	defer cancel()
-	// Let the cleanup outlive the lease. Otherwise the confirmed rows of a batch that outlasts its
-	// lease would not be deleted, and the batch would be sent from its start, again and again.
-	cleanup, cancelCleanup := withGrace(stop, cleanupGrace, max(r.Lease, r.Lease+cleanupGrace))
+	cleanup, cancelCleanup := withGrace(stop, cleanupGrace, r.cleanupTimeout())
 	defer cancelCleanup()
 
-	claimed, err := t.claim(ctx, stack)
-	if len(claimed.ids) == 0 {
-		return 0, err
-	}
-	batch, err := t.read(ctx, claimed.ids)
-	if err != nil {
-		batch, claimed.ids, failures = t.readEach(ctx, claimed.ids)
-		failures = errors.Join(failures, t.release(cleanup, claimed))
-	}
+	claimed, failures = t.claimNext(ctx, previous)
+	release := func(ids []string) error { return t.release(cleanup, ids, claimed.endsAtUs) }
+	batch, unread, err := t.readClaimed(ctx, claimed)
+	failures = errors.Join(failures, err, release(unread))
+	queue := client.NewJobs[row](r.Client, claimed.stack)
 	for len(batch) > 0 {
-		confirmed, err := client.NewJobs[row](r.Client, stack).EnqueueMany(ctx, batch, r.optionsOf)
+		confirmed, err := queue.EnqueueMany(ctx, batch, r.optionsOf)
 		moved += len(confirmed)
-		failures = errors.Join(failures, err, t.delete(cleanup, idsOf(batch[:len(confirmed)])))
+		failures = errors.Join(failures, err)
+		mayWait := len(confirmed) == 1 && r.mayDeleteLater(ctx, batch[0], confirmed[0])
+		isPostponed := mayWait && later.add(batch[0].id)
+		if !isPostponed {
+			failures = errors.Join(failures, t.delete(cleanup, idsOf(batch[:len(confirmed)])))
+		}
 		refusal, isRefused := errors.AsType[*client.Error](err)
 		if !isRefused || refusal.Step <= len(confirmed) { // the error names no unconfirmed job
-			claimed.ids = idsOf(rowsToRelease(batch[len(confirmed):], err, stop.Err() != nil))
-			return moved, errors.Join(failures, t.release(cleanup, claimed))
+			unsent := rowsToRelease(batch[len(confirmed):], err, stop.Err() != nil)
+			return claimed, moved, errors.Join(failures, release(idsOf(unsent)))
 		}
 		at := refusal.Step - 1
 		failures = errors.Join(failures, t.markInvalid(cleanup, batch[at], refusal.Detail))
 		batch = slices.Delete(batch, at, at+1)[len(confirmed):]
 	}
-	return moved, failures
+	return claimed, moved, failures
+}
+
+// cleanupTimeout lets the cleanup of a batch outlive its lease. Otherwise the confirmed rows of a
+// batch that outlasts its lease would not be deleted, and the batch would be sent from its start,
+// again and again.
+func (r Relay) cleanupTimeout() time.Duration {
+	return max(r.Lease, r.Lease+cleanupGrace) // the sum may overflow
 }
 
 func (r Relay) optionsOf(job row) client.EnqueueOptions {

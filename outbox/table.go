@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/bits"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/client"
@@ -22,8 +23,8 @@ import (
 type table struct {
 	db        *sql.DB
 	name      tableName
-	lease     time.Duration // how long a claim lasts; also the timeout of listStacks
-	sizeClass int           // the table had fewer than 4^sizeClass bytes at the last poll
+	lease     time.Duration // how long a claim lasts
+	sizeClass atomic.Int64  // the table had fewer than 4^sizeClass bytes at the last poll
 
 	hasRowSecurity    bool      // row-level security applied to the relay's role at the last poll
 	policiesCheckedAt time.Time // see checkPolicies
@@ -31,9 +32,21 @@ type table struct {
 
 // claim is the lease of a batch.
 type claim struct {
-	ids      []string
-	endsAtUs int64 // Unix time, on the database's clock
+	stack         string // "" if no stack has a row to claim
+	hasLaterStack bool   // a stack that sorts after this one has a row to claim too
+	ids           []string
+	endsAtUs      int64 // Unix time, on the database's clock
+	rows          []row // the rows that came with the claim: usually all of a small batch, or none
 }
+
+// claimScope says how much of its work the statement claimRows does.
+type claimScope int
+
+const (
+	stackOnly claimScope = iota
+	stackAndLease
+	stackLeaseAndJobs
+)
 
 // row is a row that a relay has claimed.
 type row struct {
@@ -48,63 +61,84 @@ const cannotRead = "cannot read the outbox, whose jobs stay there"
 // comment with t.sizeClass, so that a driver prepares the statement again after the table has
 // grown.
 func (t *table) text(statement string) string {
-	return fmt.Sprintf("/* size %d */ %s", t.sizeClass, t.name.expand(statement))
+	return fmt.Sprintf("/* size %d */ %s", t.sizeClass.Load(), t.name.expand(statement))
 }
 
-// listStacks returns the stacks that have a row to claim, and updates t.sizeClass. If the table has
-// outgrown the previous size class, it runs its query again, to get a plan for the new size.
+// claimNext leases the oldest rows of the first stack that sorts after previous, and has a row to
+// claim. It usually sends one statement.
 //
-// With an error, it still returns the stacks that it has read. So a name that PostgreSQL cannot
-// send, such as one that is not valid UTF-8, does not block the stacks before it.
-func (t *table) listStacks(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.lease)
-	defer cancel()
+// That statement fails as a whole, for example if PostgreSQL cannot send one job. So that this
+// blocks no other row, claimNext then claims the batch without its jobs. If that fails too, it only
+// finds the stack, so that the caller can go on to the next one. With an error, it therefore still
+// returns as much of a claim as it has got.
+func (t *table) claimNext(ctx context.Context, previous string) (claim, error) {
+	c, err := t.claim(ctx, previous, stackLeaseAndJobs)
+	if err == nil {
+		return c, nil
+	}
+	c, errWithoutJobs := t.claim(ctx, previous, stackAndLease)
+	if errWithoutJobs == nil {
+		return c, t.name.explain("cannot claim and read a batch in one statement", err)
+	}
+	c, _ = t.claim(ctx, previous, stackOnly) // after an error, c has no later stack
+	return c, t.name.explain(cannotRead, err)
+}
+
+// claim executes claimRows, and updates t.sizeClass. If the table has outgrown the previous size
+// class, it executes the statement again, to get a plan for the new size.
+func (t *table) claim(ctx context.Context, previous string, scope claimScope) (claim, error) {
 	for {
-		maxBytes := int64(1)<<(2*t.sizeClass) - 1
-		stacks, bytes, err := t.listStacksIfSmall(ctx, maxBytes)
+		maxBytes := int64(1)<<(2*t.sizeClass.Load()) - 1
+		c, bytes, err := t.claimIfSmall(ctx, previous, scope, maxBytes)
 		if err != nil {
-			return stacks, t.name.explain(cannotRead, err)
+			return claim{}, err
 		}
-		t.sizeClass = (bits.Len64(uint64(bytes)) + 1) / 2
+		t.sizeClass.Store(int64(bits.Len64(uint64(bytes))+1) / 2)
 		if bytes <= maxBytes {
-			return stacks, nil
+			return c, nil
 		}
 	}
 }
 
-func (t *table) listStacksIfSmall(ctx context.Context, maxBytes int64) (
-	stacks []string, bytes int64, err error,
-) {
-	rows, err := t.db.QueryContext(ctx, t.text(listStacks), maxBytes)
+// claimIfSmall returns the size of the table, and claims nothing if that is above maxBytes. The
+// claim has committed only if the error is nil, because the commit follows the last result row.
+func (t *table) claimIfSmall(
+	ctx context.Context, previous string, scope claimScope, maxBytes int64,
+) (c claim, bytes int64, err error) {
+	rows, err := t.db.QueryContext(ctx, t.text(claimRows), maxBytes, previous, t.lease.Seconds(),
+		scope >= stackAndLease, scope >= stackLeaseAndJobs)
 	if err != nil {
-		return nil, 0, err
+		return claim{}, 0, err
 	}
 	defer rows.Close()
+	var stack, ids sql.NullString
 	for rows.Next() {
-		var stack sql.NullString
-		if err := rows.Scan(&bytes, &t.hasRowSecurity, &stack); err != nil {
-			return nil, 0, err
+		job, err := scanRow(rows, &bytes, &t.hasRowSecurity, &stack, &c.hasLaterStack, &ids, &c.endsAtUs)
+		if err != nil {
+			return claim{}, 0, err
 		}
-		if stack.Valid {
-			stacks = append(stacks, stack.String)
+		if job.id != "" {
+			c.rows = append(c.rows, job)
 		}
 	}
-	return stacks, bytes, rows.Err()
-}
-
-// claim leases the oldest rows of a stack. It returns only their IDs, and read fetches the jobs. If
-// the claiming statement returned the jobs, a relay that hangs in the middle of that long result
-// would keep the rows locked.
-func (t *table) claim(ctx context.Context, stack string) (c claim, err error) {
-	var ids sql.NullString
-	result := t.db.QueryRowContext(ctx, t.text(claimRows), stack, t.lease.Seconds())
-	if err := result.Scan(&ids, &c.endsAtUs); err != nil {
-		return claim{}, t.name.explain(cannotRead, err)
-	}
+	c.stack = stack.String
 	if ids.Valid {
 		c.ids = strings.Split(strings.Trim(ids.String, "{}"), ",")
 	}
-	return c, nil
+	return c, bytes, rows.Err()
+}
+
+// readClaimed returns the rows of a claim. It reads them unless they all came with the claim. If
+// that fails, it returns the results of readEach.
+func (t *table) readClaimed(ctx context.Context, c claim) (batch []row, unread []string, _ error) {
+	if len(c.rows) == len(c.ids) {
+		return c.rows, nil, nil
+	}
+	batch, err := t.read(ctx, c.ids)
+	if err != nil {
+		return t.readEach(ctx, c.ids)
+	}
+	return batch, nil, nil
 }
 
 // read returns the rows with the given IDs, in the order of ids.
@@ -146,14 +180,18 @@ func (t *table) readEach(ctx context.Context, ids []string) (
 	return batch, nil, failures
 }
 
-func scanRow(rows *sql.Rows) (job row, err error) {
-	var isDelay bool
-	var remainingMs, second, microseconds sql.NullInt64
-	var keepMs int64
-	err = rows.Scan(&job.id, (*[]byte)(&job.RawMessage), &isDelay, &remainingMs, &second,
-		&microseconds, &job.options.Unique, &keepMs)
-	job.options.Keep = time.Duration(keepMs) * time.Millisecond
-	if isDelay { // send a delay, as the cluster's clock may differ from the database's
+// scanRow scans a result row that ends with jobColumns. It stores the columns before those in
+// leading. If jobColumns are NULL, the row's ID is empty.
+func scanRow(rows *sql.Rows, leading ...any) (job row, err error) {
+	var id, unique sql.NullString
+	var isDelay sql.NullBool
+	var remainingMs, second, microseconds, keepMs sql.NullInt64
+	err = rows.Scan(append(leading, &id, (*[]byte)(&job.RawMessage), &isDelay, &remainingMs, &second,
+		&microseconds, &unique, &keepMs)...)
+	job.id = id.String
+	job.options.Unique = unique.String
+	job.options.Keep = time.Duration(keepMs.Int64) * time.Millisecond
+	if isDelay.Bool { // send a delay, as the cluster's clock may differ from the database's
 		job.options.Delay = time.UnixMilli(remainingMs.Int64).Sub(time.UnixMilli(0)) // Sub saturates
 	} else if second.Valid {
 		job.options.At = time.Unix(second.Int64, 1000*microseconds.Int64)
@@ -180,12 +218,12 @@ func (t *table) delete(ctx context.Context, ids []string) error {
 	return nil
 }
 
-// release lets any relay retry the rows of a claim soon.
-func (t *table) release(ctx context.Context, c claim) error {
-	if len(c.ids) == 0 {
+// release lets any relay retry some rows of a claim soon. endsAtUs is the end of their lease.
+func (t *table) release(ctx context.Context, ids []string, endsAtUs int64) error {
+	if len(ids) == 0 {
 		return nil
 	}
-	if err := t.exec(ctx, releaseRows, formatArray(c.ids), c.endsAtUs); err != nil {
+	if err := t.exec(ctx, releaseRows, formatArray(ids), endsAtUs); err != nil {
 		return t.name.explain("cannot give back the rows, which will be retried after their lease", err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,12 +22,15 @@ import (
 // TestInterruptedBatch covers a batch that meets an obstacle between its claim and its delete.
 func TestInterruptedBatch(t *testing.T) {
 	t.Parallel()
-	db := startPostgres(t).DB
+	server := startPostgres(t)
+	db := server.DB
 	_, err := db.Exec(outbox.Schema)
 	must(t, err)
 	for name, test := range map[string]func(fixture){
 		"HalfConfirmed": testHalfConfirmed, "LeaseEnds": testLeaseEnds, "LockedRow": testLockedRow,
 		"SerializationFailure": testSerializationFailure,
+		"FailedCommit":         testFailedCommit,
+		"FailedLaterRead":      func(f fixture) { testFailedLaterRead(f, server.url) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -115,4 +119,35 @@ func testSerializationFailure(f fixture) {
 	f.add("mails", "job")
 	f.move(1, nil)
 	f.expectRows("true", 0)
+}
+
+// testFailedCommit has claims that return their job, and then fail to commit. Such a claim has not
+// flushed the job's row to the disk.
+func testFailedCommit(f fixture) {
+	f.exec(`CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+		CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON outbox INITIALLY DEFERRED
+			FOR EACH ROW EXECUTE FUNCTION fail()`)
+	defer f.exec(`DROP FUNCTION fail CASCADE`)
+	f.add("mails", "job")
+	if moved, err := f.Move(f.Context()); moved != 0 || err == nil {
+		f.Errorf("moved %d jobs with the error %v", moved, err)
+	}
+	f.expectJobs("mails")
+}
+
+// testFailedLaterRead breaks the table after the claim of a job that is read separately.
+func testFailedLaterRead(f fixture, url string) {
+	f.add("mails", strings.Repeat("x", 10<<10))
+	breakTable := sync.OnceFunc(func() { f.exec(`ALTER TABLE outbox RENAME run_at TO hidden`) })
+	defer f.exec(`ALTER TABLE outbox RENAME hidden TO run_at`)
+	relay := f.Relay
+	relay.DB = f.openTraced(url, func(kind string) {
+		if kind == "read" {
+			breakTable()
+		}
+	})
+	if _, err := relay.Move(f.Context()); err == nil || !strings.Contains(err.Error(), "cannot read") {
+		f.Fatalf("the error is %v", err)
+	}
+	f.expectRows("claim_at > added_at + interval '500 ms' AND "+isReleased, 1)
 }

@@ -32,7 +32,7 @@ func TestLastingFailure(t *testing.T) {
 	for name, test := range map[string]func(fixture){
 		"UnreadableRow": testUnreadableRow, "UnreadableStack": testUnreadableStack,
 		"RefusedSize": testRefusedSize, "ClosedConnection": testClosedConnection,
-		"RefusedContent": testRefusedContent,
+		"RefusedContent": testRefusedContent, "UnclaimableStack": testUnclaimableStack,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, db)
@@ -68,6 +68,20 @@ func testUnreadableStack(f fixture) {
 	if moved, err := f.Move(f.Context()); moved != 1 || err == nil {
 		f.Fatalf("moved %d jobs with the error %v, want 1 and an error", moved, err)
 	}
+}
+
+// testUnclaimableStack has a stack between two others, whose rows the database refuses to lease.
+func testUnclaimableStack(f fixture) {
+	for _, stack := range []string{"a", "b", "c"} {
+		f.add(stack, "job")
+	}
+	f.exec(`ALTER TABLE outbox ADD CONSTRAINT frozen CHECK (stack <> 'b') NOT VALID`)
+	defer f.exec(`ALTER TABLE outbox DROP CONSTRAINT frozen`)
+	moved, err := f.Move(f.Context())
+	if moved != 2 || err == nil || !strings.Contains(err.Error(), `stack "b": cannot read`) {
+		f.Fatalf("moved %d jobs with the error %v, want 2 and the stack's name", moved, err)
+	}
+	f.expectRows("stack = 'b' AND "+isReleased, 1)
 }
 
 // failAtProxy lets a relay fail once, at a proxy that rejects each request with the word "poison".

@@ -18,7 +18,7 @@ import (
 	"github.com/drystone-store/drystone/outbox"
 )
 
-// TestRelease covers the rows that a relay gives back. The fixture's lease is an hour.
+// TestRelease covers the rows that a relay gives back. The fixture's lease outlasts the test.
 func TestRelease(t *testing.T) {
 	t.Parallel()
 	db := startPostgres(t).DB

@@ -6,11 +6,11 @@ package main
 import (
 	"context"
 	"database/sql"
+	"flag"
 	"log"
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 
@@ -19,15 +19,17 @@ import (
 )
 
 func main() {
+	lease := flag.Duration("lease", 0, "the lease of a batch")
+	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	db, err := sql.Open("pgx", os.Getenv("TEST_OUTBOX_DATABASE"))
 	if err != nil {
 		log.Fatal(err)
 	}
-	c, err := client.New(client.Options{Endpoints: os.Args[1:]})
+	c, err := client.New(client.Options{Endpoints: flag.Args()})
 	if err != nil {
 		log.Fatal(err)
 	}
-	outbox.Relay{DB: db, Client: c, Lease: 2 * time.Second}.Run(ctx)
+	outbox.Relay{DB: db, Client: c, Lease: *lease}.Run(ctx)
 }
