@@ -13,6 +13,8 @@ import (
 type Transactions struct {
 	Producers int
 	Leader    string // the address of drystone's leader, or "" for River
+
+	IsRelayRemote bool // the outbox's relay runs in another process than the producers
 }
 
 // JobStream is like Jobs, but its producers do not wait for the workers. A benchmark turn ends when

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
@@ -49,41 +48,33 @@ func (a arrivals) openServer(ctx context.Context, t *trial, s server) (load.Turn
 	}), nil
 }
 
-// openJobs starts the workers of a new queue, and returns a load that pushes jobs. A request counts
-// as complete when a worker has received its job, which may be before the push returns.
+// openJobs starts the workers of a new queue in this process, and returns a load that pushes jobs.
+// A request counts as complete when a worker has received its job.
 func (a arrivals) openJobs(ctx context.Context, t *trial, open openQueue, name string) (
 	load.Turn, error,
 ) {
-	const workers = 64
-	q, err := open(ctx, name, workers)
+	q, err := open(ctx, name, load.DeliveryWorkers)
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancelCause(ctx)
-	var lastJob atomic.Int64
-	var pending sync.Map // has a channel for each job that no worker has received
-	t.clients.Go(func() {
-		stop(q.work(ctx, func(job []byte) {
-			if received, found := pending.LoadAndDelete(string(job)); found {
-				close(received.(chan struct{}))
-			}
-		}))
-	})
+	return a.inTurns(ctx, t, load.Deliveries(ctx, q.push, q.work, &t.clients)), nil
+}
+
+// openWorkerJobs is like openJobs, but the producer and the workers are in the running worker
+// program, so that another build of drystone uses its own client. Each latency therefore includes
+// an RPC to that program.
+func (a arrivals) openWorkerJobs(ctx context.Context, t *trial) (load.Turn, error) {
+	t.isWorkerUncounted = true // like the clients of the other systems in the zones
+	if err := t.worker.call(ctx, "PrepareDeliveries", struct{}{}, nil); err != nil {
+		return nil, err
+	}
+	program, err := t.worker.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { program.Close() })
 	return a.inTurns(ctx, t, func(context.Context, int) error {
-		job := fmt.Appendf(nil, "%-*d", load.ValueBytes, lastJob.Add(1))
-		received := make(chan struct{})
-		pending.Store(string(job), received)
-		go func() {
-			if err := q.push(ctx, 0, job); err != nil {
-				stop(err)
-			}
-		}()
-		select {
-		case <-received:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+		return program.Call("Node.Deliver", struct{}{}, nil)
 	}), nil
 }
 

@@ -30,6 +30,8 @@ type cluster struct {
 
 	wrapper     []string // a prefix for each node's command line
 	clientsWait bool     // Redis clients must send waitCommands after their writes
+
+	isWorkerUncounted bool // the reported usage leaves out the worker program
 }
 
 // node is one process. It listens only on loopback, or inside its simulated zone.
@@ -162,6 +164,9 @@ func (c *cluster) processes() []*node {
 
 func (c *cluster) pids() (ids []int) {
 	for _, n := range c.processes() {
+		if n == c.worker && c.isWorkerUncounted {
+			continue
+		}
 		ids = append(ids, n.Process.ID())
 		if n.isPostgres || n == c.worker {
 			ids = append(ids, load.Children(n.Process.ID())...)
@@ -176,14 +181,22 @@ func (c *cluster) spec(callers int) load.Spec {
 
 // call calls a method of the RPC service Node, such as library.Node, in the node's process.
 func (n *node) call(ctx context.Context, method string, argument, reply any) error {
-	conn, err := zones.Dial(ctx, "tcp", n.control)
+	client, err := n.dial(ctx)
 	if err != nil {
 		return err
 	}
-	client := rpc.NewClient(conn)
 	defer client.Close()
 	defer context.AfterFunc(ctx, func() { client.Close() })()
 	return client.Call("Node."+method, argument, reply)
+}
+
+// dial connects to the RPC server in the node's process. The caller must close the client.
+func (n *node) dial(ctx context.Context) (*rpc.Client, error) {
+	conn, err := zones.Dial(ctx, "tcp", n.control)
+	if err != nil {
+		return nil, err
+	}
+	return rpc.NewClient(conn), nil
 }
 
 // profile runs measure. With -profile, it also takes CPU profiles of the leader, a follower and the

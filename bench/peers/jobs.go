@@ -7,7 +7,6 @@ import (
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/bench/worker"
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
@@ -107,9 +106,6 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 		}
 		queues++
 		name := fmt.Sprint("jobs", queues)
-		if t.region != nil {
-			return newArrivals(workload).openJobs(ctx, t, s.openQueue, name)
-		}
 		start := s.startWorker
 		if isPipelines(workload) {
 			start = s.startPipelineWorker
@@ -117,17 +113,13 @@ func measureDrystoneJobs(ctx context.Context, t *trial) error {
 		if err := start(ctx, name); err != nil {
 			return nil, err
 		}
+		if t.region != nil {
+			return newArrivals(workload).openWorkerJobs(ctx, t)
+		}
 		_, producers := splitWorkload(workload)
 		return s.worker.prepareTurns(ctx, producers)
 	}
 	return nil
-}
-
-// openQueue returns a queue whose client runs in this program.
-func (s *drystoneServer) openQueue(ctx context.Context, name string, slots int) (jobQueue, error) {
-	c, err := s.newClient(ctx, s.nodes[0], client.DefaultTimeout)
-	q := worker.Queue{Client: c, Name: name}
-	return jobQueue{push: q.Push, work: q.Worker(slots)}, err
 }
 
 // startWorker starts the worker program for a queue, in the leader's zone if there are zones.

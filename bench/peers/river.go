@@ -33,10 +33,10 @@ func measureRiver(ctx context.Context, t *trial) error {
 				drain:   program.drainer(ctx),
 			}.open(t, workload), nil
 		}
-		if isTransactions(workload) {
-			return t.openTransactions(ctx, program, workload, "")
-		}
 		_, producers := splitWorkload(workload)
+		if isTransactions(workload) {
+			return t.openTransactions(ctx, program, load.Transactions{Producers: producers})
+		}
 		if isPipelines(workload) {
 			return program.turns(ctx), program.call(ctx, "PreparePipelines", producers, nil)
 		}
@@ -50,6 +50,11 @@ func (t *trial) startRiver(ctx context.Context, database, program *node) error {
 	if err := t.startPostgres(ctx, database); err != nil {
 		return fmt.Errorf("%w (it needs PostgreSQL; see -postgres)", err)
 	}
+	return t.startRiverProgram(ctx, database, program)
+}
+
+// startRiverProgram starts bench/river, and waits until it has created or found River's tables.
+func (t *trial) startRiverProgram(ctx context.Context, database, program *node) error {
 	url := "postgres://bench@" + database.HTTP + "/postgres?sslmode=disable"
 	program.command = []string{t.river, program.control, url}
 	if err := program.start(); err != nil {

@@ -72,7 +72,7 @@ var contenders = append([]experiment{
 	{"drystone-backlog", 3, measureDrystoneJobs, slices.Concat(backlogWorkloads, kindWorkloads)},
 	{groupsSystem, 3, measureDrystoneJobs, slices.Concat(groupDrains, []string{longWait})},
 	{groupsSystem + "-short", 3, measureDrystoneJobs, []string{shortWait}},
-	{"drystone-outbox", 5, measureOutbox, transactionWorkloads},
+	{"drystone-outbox", 6, measureOutbox, append([]string{remoteWorkload}, transactionWorkloads...)},
 	{"nats", 3, measureNATS, jobWorkloads},
 	{"drystone-python", 3, measurePython, pythonWorkloads},
 	{"celery", 1, offerRedis(openPythonPeer).onRedis, pythonWorkloads},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,10 @@ const transactionsGroup = "transactions"
 // then only reflect how often the outbox's relay polls the database.
 var transactionWorkloads = []string{"transactions/1", "transactions/16"}
 
+// remoteWorkload is like transactions/1, but the outbox's relay runs in a process of its own. No
+// insert wakes that relay, so it polls every 100 ms.
+const remoteWorkload = "transactions/remote"
+
 func isTransactions(workload string) bool { return strings.HasPrefix(workload, "transactions/") }
 
 func transactionRows() (all []row) {
@@ -23,11 +28,14 @@ func transactionRows() (all []row) {
 		all = append(all, newRow(workload, "whole jobs from SQL transactions, "+title, throughput,
 			"drystone-outbox "+workload, "river "+workload))
 	}
-	return all
+	// PostgreSQL notifies River's workers in any process, so its series is the usual one.
+	return slices.Insert(all, 1, newRow(remoteWorkload,
+		"the same, with the relay in another process", throughput,
+		"drystone-outbox "+remoteWorkload, "river "+transactionWorkloads[0]))
 }
 
-// measureOutbox starts the five processes for drystone's outbox: three nodes of drystone, and then
-// PostgreSQL and bench/river, as in measureRiver.
+// measureOutbox starts the six processes for drystone's outbox: three nodes of drystone, then
+// PostgreSQL and bench/river, as in measureRiver, and a second bench/river for a remote relay.
 func measureOutbox(ctx context.Context, t *trial) error {
 	all := t.nodes
 	t.nodes = all[:3]
@@ -37,26 +45,37 @@ func measureOutbox(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	program := all[4]
-	if err := t.startRiver(ctx, all[3], program); err != nil {
+	database, program, remote := all[3], all[4], all[5]
+	if err := t.startRiver(ctx, database, program); err != nil {
+		return err
+	}
+	if err := t.startRiverProgram(ctx, database, remote); err != nil {
 		return err
 	}
 	t.open = func(ctx context.Context, workload string) (load.Turn, error) {
 		t.stopAfter(ctx, program)
-		return t.openTransactions(ctx, program, workload, all[0].HTTP)
+		_, producers := splitWorkload(workload)
+		transactions := load.Transactions{Producers: producers, Leader: all[0].HTTP}
+		if workload == remoteWorkload {
+			transactions.Producers = 1
+			transactions.IsRelayRemote = true
+			t.stopAfter(ctx, remote)
+			if err := remote.call(ctx, "StartRelay", transactions.Leader, nil); err != nil {
+				return nil, err
+			}
+		}
+		return t.openTransactions(ctx, program, transactions)
 	}
 	return nil
 }
 
 func (t *trial) openTransactions(
-	ctx context.Context, program *node, workload, leader string,
+	ctx context.Context, program *node, transactions load.Transactions,
 ) (load.Turn, error) {
 	t.minTurn = time.Second
-	_, producers := splitWorkload(workload)
 	turn := program.turns(ctx)
-	if producers > 1 {
+	if transactions.Producers > 1 {
 		turn = sumTurns(turn)
 	}
-	transactions := load.Transactions{Producers: producers, Leader: leader}
 	return turn, program.call(ctx, "PrepareTransactions", transactions, nil)
 }

@@ -25,10 +25,20 @@ var zoneRows = []row{
 	newZoneRow("get/leader/lone", "get, a lone caller at the leader"),
 	newZoneRow("get/leader/2000", "get at the leader, 2,000 a second"),
 	newZoneRow("get/all/2000", "get at all nodes, 2,000 a second"),
-	newRow("zones/job/leader/500", "from a push until a worker has the job, 500 a second", p50,
-		"drystone-work-zones job/leader/500", "nats-zones job/leader/500"),
+	newZoneJobRow(20),
+	newZoneJobRow(500),
 	newZoneDrainRow("drain/10/0ms"),
 	newZoneDrainRow("drain/10/5ms"),
+}
+
+// newZoneJobRow returns the row for jobs that arrive at a rate. A low rate is measured for longer,
+// so that each round has enough jobs for a median.
+func newZoneJobRow(perSecond int) row {
+	workload := fmt.Sprint("job/leader/", perSecond)
+	title := fmt.Sprintf("from a push until a worker has the job, %d a second", perSecond)
+	r := newRow("zones/"+workload, title, p50, "drystone-work-zones "+workload, "nats-zones "+workload)
+	r.long = perSecond < 100
+	return r
 }
 
 // newZoneDrainRow returns the row for a backlog drain in simulated zones. The row has no baseline,

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/riverqueue/river"
 
@@ -32,7 +31,7 @@ func (n *Node) PrepareTransactions(t load.Transactions, _ *struct{}) error {
 	if _, err := n.producerPool.Exec(ctx, createOrders); err != nil {
 		return err
 	}
-	q, err := n.openQueue(ctx, t.Leader)
+	q, err := n.openQueue(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -52,10 +51,10 @@ func (n *Node) PrepareTransactions(t load.Transactions, _ *struct{}) error {
 	return err
 }
 
-// openQueue returns a new queue of River, or of drystone if leader is not "".
-func (n *Node) openQueue(ctx context.Context, leader string) (transactionalQueue, error) {
-	if leader != "" {
-		return n.openOutbox(ctx, leader)
+// openQueue returns a new queue of River, or of drystone if t has a leader.
+func (n *Node) openQueue(ctx context.Context, t load.Transactions) (transactionalQueue, error) {
+	if t.Leader != "" {
+		return n.openOutbox(ctx, t)
 	}
 	queue := n.nextQueue()
 	inserter, err := n.newInserter()
@@ -69,12 +68,9 @@ func (n *Node) openQueue(ctx context.Context, leader string) (transactionalQueue
 }
 
 // openOutbox returns a queue of drystone that is filled through the outbox. Its work function also
-// runs one outbox relay, with the default settings.
-func (n *Node) openOutbox(ctx context.Context, leader string) (transactionalQueue, error) {
-	if _, err := n.producerPool.Exec(ctx, outbox.Schema); err != nil {
-		return transactionalQueue{}, err
-	}
-	c, err := client.New(client.Options{Endpoints: []string{leader}, Fixed: true})
+// runs a relay, unless that is remote.
+func (n *Node) openOutbox(ctx context.Context, t load.Transactions) (transactionalQueue, error) {
+	c, err := n.connectOutbox(ctx, t.Leader)
 	if err != nil {
 		return transactionalQueue{}, err
 	}
@@ -86,22 +82,45 @@ func (n *Node) openOutbox(ctx context.Context, leader string) (transactionalQueu
 		},
 		work: func(ctx context.Context, handle func([]byte)) error {
 			defer c.Close()
-			return relayAndWork(ctx, n.workerPool, c, jobs, handle)
+			ctx, stopRelay := context.WithCancel(ctx)
+			var relay sync.WaitGroup
+			defer relay.Wait()
+			defer stopRelay()
+			if !t.IsRelayRemote {
+				relay.Go(func() { n.relay(ctx, c) })
+			}
+			do := func(_ context.Context, j load.Job, _ *client.Job) error {
+				handle([]byte(j.Value))
+				return nil
+			}
+			return jobs.Work(ctx, do, client.WorkOptions{Concurrency: slots})
 		},
 	}, nil
 }
 
-func relayAndWork(ctx context.Context, pool *pgxpool.Pool, c *client.Client,
-	jobs *client.Jobs[load.Job], handle func([]byte),
-) error {
-	ctx, stopRelay := context.WithCancel(ctx)
-	var relay sync.WaitGroup
-	relay.Go(func() { outbox.Relay{DB: stdlib.OpenDBFromPool(pool), Client: c}.Run(ctx) })
-	defer relay.Wait()
-	defer stopRelay()
-	do := func(_ context.Context, j load.Job, _ *client.Job) error {
-		handle([]byte(j.Value))
-		return nil
+// StartRelay starts a relay for the producers of another process. It runs until Stop.
+func (n *Node) StartRelay(leader string, _ *struct{}) error {
+	ctx := n.renewContext()
+	c, err := n.connectOutbox(ctx, leader)
+	if err != nil {
+		return err
 	}
-	return jobs.Work(ctx, do, client.WorkOptions{Concurrency: slots})
+	n.running.Go(func() {
+		defer c.Close()
+		n.relay(ctx, c)
+	})
+	return nil
+}
+
+// connectOutbox creates the outbox's table, and returns a client of the leader.
+func (n *Node) connectOutbox(ctx context.Context, leader string) (*client.Client, error) {
+	if _, err := n.producerPool.Exec(ctx, outbox.Schema); err != nil {
+		return nil, err
+	}
+	return client.New(client.Options{Endpoints: []string{leader}, Fixed: true})
+}
+
+// relay runs a relay with the default settings, until ctx ends.
+func (n *Node) relay(ctx context.Context, c *client.Client) {
+	outbox.Relay{DB: stdlib.OpenDBFromPool(n.workerPool), Client: c}.Run(ctx)
 }

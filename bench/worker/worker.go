@@ -59,8 +59,9 @@ func (q Queue) Worker(slots int) func(ctx context.Context, handle func(job []byt
 // Node has the methods that the benchmark calls by RPC.
 type Node struct {
 	library.Profiler
-	queue Queue
-	turn  load.Turn
+	queue   Queue
+	turn    load.Turn
+	deliver load.Call
 }
 
 // Ping succeeds once the program has started.
@@ -79,6 +80,16 @@ func (n *Node) Turn(d time.Duration, sample *load.Sample) (err error) {
 	*sample, err = n.turn(d)
 	return err
 }
+
+// PrepareDeliveries starts a worker for the jobs of Deliver. It ends with the process.
+func (n *Node) PrepareDeliveries(struct{}, *struct{}) error {
+	n.deliver = load.Deliveries(context.Background(), n.queue.Push,
+		n.queue.Worker(load.DeliveryWorkers), new(sync.WaitGroup))
+	return nil
+}
+
+// Deliver pushes a job, and returns when the worker has received it.
+func (n *Node) Deliver(struct{}, *struct{}) error { return n.deliver(context.Background(), 0) }
 
 // Drain finishes the queue's backlog, and returns the time until all results were confirmed.
 func (n *Node) Drain(d load.Drain, elapsed *time.Duration) error {
