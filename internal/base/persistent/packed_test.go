@@ -2,6 +2,7 @@ package persistent
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"runtime"
@@ -60,6 +61,56 @@ func TestPackedIsAMapOfItsMoment(t *testing.T) {
 		for i := range frozen {
 			comparePacked(t, &frozen[i].m, frozen[i].want)
 		}
+	})
+}
+
+// TestPackedLocateNext compares LocateNext with a search of sorted keys. Most steps then change the
+// key that it has found, or a key beside it, because a change relies on the remembered place.
+func TestPackedLocateNext(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var m, frozen Packed
+		want := map[string]string{}
+		var wantFrozen map[string]string
+		size := rapid.SampledFrom([]int{1, 10, 200, 2000}).Draw(t, "size")
+		set := func(k string, n int) {
+			want[k] = strings.Repeat(string(rune('a'+n%26)), n%size)
+			m.Set(k, []byte(want[k]))
+		}
+		for i := range rapid.IntRange(0, 200).Draw(t, "keys") {
+			set(fmt.Sprintf("k%04d", i*577%3000), i*31)
+		}
+		for i := range rapid.IntRange(1, 200).Draw(t, "steps") {
+			from := fmt.Sprintf("k%04d", rapid.IntRange(0, 3000).Draw(t, "from"))
+			from = from[:len(from)-rapid.IntRange(0, 5).Draw(t, "cut")]
+			keys := slices.Sorted(maps.Keys(want))
+			at, _ := slices.BinarySearch(keys, from)
+			key, value, found := m.LocateNext(from)
+			if found != (at < len(keys)) || found && (key != keys[at] || string(value) != want[key]) {
+				t.Fatalf("LocateNext(%q) is %q, %q, %v", from, key, value, found)
+			}
+			if found && !m.isSought(key) {
+				t.Fatalf("the place of %q is not remembered", key)
+			}
+			if value, _ := m.Get(key); string(value) != want[key] {
+				t.Fatalf("Get(%q) is %q after LocateNext", key, value)
+			}
+			if rapid.IntRange(0, 9).Draw(t, "fork") == 0 {
+				frozen = m
+				wantFrozen = maps.Clone(want)
+				m = frozen.Fork()
+			}
+			switch rapid.SampledFrom([]string{"delete", "delete", "set", "set from", ""}).Draw(t, "edit") {
+			case "delete":
+				m.Delete(key)
+				delete(want, key)
+			case "set":
+				set(cmp.Or(key, "k"), i*31)
+			case "set from":
+				set(cmp.Or(from, "k"), i*31)
+			}
+		}
+		comparePacked(t, &m, want)
+		comparePacked(t, &frozen, wantFrozen)
 	})
 }
 
