@@ -94,11 +94,28 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 		return nil
 	}
 	called := time.Now()
+	groupsMu.Lock()
 	reapMu.Lock()
 	defer reapMu.Unlock()
-	// Reuse the cached listing if another job began it after this function was called, so that jobs
-	// that end together read /proc only once. But list again if one of this job's candidates has been
-	// reaped since, because it may have left a child that the listing lacks.
+	isEmpty := g.hasNoProcess()
+	groupsMu.Unlock() // other jobs may start during the listing
+	if !isEmpty {
+		ids = g.listedGroups(owner, called)
+	}
+	if len(ids) == 0 && len(g.live) == 0 {
+		// The job has ended. Record that before releasing reapMu, or two jobs that end together could
+		// each attribute an orphan to the other, and neither would stop it.
+		delete(jobStarts, g)
+	}
+	return ids
+}
+
+// listedGroups returns the result of jobGroups from a listing of all processes that began after the
+// time called. The caller holds reapMu.
+func (g *group) listedGroups(owner uint64, called time.Time) (ids []int) {
+	// Reuse the cached listing if another job began it late enough, so that jobs that end together
+	// read /proc only once. But list again if one of this job's candidates has been reaped since,
+	// because it may have left a child that the listing lacks.
 	if !processes.began.After(called) || slices.ContainsFunc(g.candidates(owner), isGone) {
 		listProcesses()
 	}
@@ -113,11 +130,6 @@ func (g *group) jobGroups(owner uint64) (ids []int) {
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
-	}
-	if len(ids) == 0 && len(g.live) == 0 {
-		// The job has ended. Record that before releasing reapMu, or two jobs that end together could
-		// each attribute an orphan to the other, and neither would stop it.
-		delete(jobStarts, g)
 	}
 	return ids
 }
@@ -196,10 +208,16 @@ func listProcesses() {
 	}
 }
 
+// isOwnProc reports whether /proc has the process IDs of this process's PID namespace.
+func isOwnProc() bool {
+	self, _ := os.Readlink("/proc/self")
+	return self == strconv.Itoa(os.Getpid())
+}
+
 // processIDs returns the IDs of all processes. The caller holds reapMu.
 func processIDs() (pids []int) {
-	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return nil // this /proc has the numbers of another PID namespace
+	if !isOwnProc() {
+		return nil
 	}
 	_, _ = processes.dir.Seek(0, io.SeekStart)
 	names, _ := processes.dir.Readdirnames(0)

@@ -67,7 +67,10 @@ func fcntl(fd, command, arg int) error {
 	return err
 }
 
-func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
+// adoptsOrphans is set if adoptOrphans has succeeded. groupsMu guards it.
+var adoptsOrphans bool
+
+func adoptOrphans() { adoptsOrphans = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil }
 
 var errNoProc = errors.New("/proc is not mounted")
 
