@@ -5,6 +5,7 @@
 package input
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -28,7 +29,22 @@ func (e *TooLargeError) Error() string {
 // Read returns the rest of r, or a *TooLargeError if that has more than limit bytes. It refuses a
 // regular file by its size, and reads at most limit+1 bytes of any other input.
 func Read(r io.Reader, limit int64) ([]byte, error) {
-	if size := remainingBytes(r); size > limit {
+	return ReadWithLazyLimit(r, 0, func() int64 { return limit })
+}
+
+// ReadWithLazyLimit is like Read, for a limit that is costly to find out. It accepts an input of at
+// most small bytes without calling findLimit.
+func ReadWithLazyLimit(r io.Reader, small int64, findLimit func() int64) ([]byte, error) {
+	size := remainingBytes(r)
+	if size <= small {
+		start, err := io.ReadAll(io.LimitReader(r, small+1))
+		if err != nil || int64(len(start)) <= small {
+			return start, err
+		}
+		r = io.MultiReader(bytes.NewReader(start), r)
+	}
+	limit := findLimit()
+	if size > limit {
 		return nil, &TooLargeError{Limit: limit, Size: size}
 	}
 	content, err := io.ReadAll(io.LimitReader(r, limit+1))

@@ -9,6 +9,28 @@ import (
 	"testing"
 )
 
+func TestReadWithLazyLimit(t *testing.T) {
+	const small = 2
+	for _, c := range []struct {
+		text    string
+		limit   int64
+		lookups int
+		fits    bool
+	}{
+		{"", 4, 0, true}, {"ab", 1, 0, true}, {"abc", 1, 1, false}, {"abcd", 4, 1, true},
+		{"abcde", 4, 1, false},
+	} {
+		lookups := 0
+		got, err := ReadWithLazyLimit(strings.NewReader(c.text), small, func() int64 {
+			lookups++
+			return c.limit
+		})
+		if lookups != c.lookups || (err == nil) != c.fits || c.fits && string(got) != c.text {
+			t.Errorf("%+v: %q, %v after %d lookups", c, got, err, lookups)
+		}
+	}
+}
+
 func TestReadStream(t *testing.T) {
 	if got, err := Read(strings.NewReader("four"), 4); string(got) != "four" || err != nil {
 		t.Errorf("at the limit: %q, %v", got, err)

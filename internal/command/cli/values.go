@@ -31,15 +31,22 @@ func (g *Globals) maxValueBytes() int64 {
 	return node.MaxValueBytes
 }
 
+// smallInputBytes is the size up to which standard input is sent without fetching the cluster's
+// limit, which takes a connection and two round trips. If the limit is lower, the node refuses the
+// request.
+const smallInputBytes = 64 << 10
+
 // readStdin returns all of standard input, byte for byte, which must fit a request body of the
-// given encoding. It fails as soon as the input is known to be larger, without reading the rest.
+// given encoding. If the input exceeds both that limit and smallInputBytes, readStdin fails without
+// reading the rest.
 func (g *Globals) readStdin(c *cobra.Command, encoding gateway.Encoding) ([]byte, error) {
 	if g.stdin {
 		return nil, Usagef(`"-" is given twice, but standard input can be read only once`)
 	}
 	g.stdin = true
-	limit := encoding.MaxBytes(uint64(g.maxValueBytes()))
-	content, err := input.Read(c.InOrStdin(), int64(limit))
+	content, err := input.ReadWithLazyLimit(c.InOrStdin(), smallInputBytes, func() int64 {
+		return int64(encoding.MaxBytes(uint64(g.maxValueBytes())))
+	})
 	if e, ok := errors.AsType[*input.TooLargeError](err); ok {
 		return nil, g.stdinTooLarge(e, encoding)
 	}
@@ -69,7 +76,7 @@ func (g *Globals) stdinTooLarge(tooLarge *input.TooLargeError, encoding gateway.
 }
 
 // Values returns the arguments as values; "-" means standard input. It fetches the cluster's size
-// limit only for standard input, which may be endless.
+// limit only for a large standard input, which may be endless.
 func (g *Globals) Values(c *cobra.Command, args []string) ([][]byte, error) {
 	var values [][]byte
 	for _, a := range args {
