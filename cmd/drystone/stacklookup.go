@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,8 +17,12 @@ import (
 // lookupWait is the longest time that a command waits for a stackLookup. Tests change it.
 var lookupWait = 300 * time.Millisecond
 
-// maxLookupReads is the maximum number of concurrent reads of a stackLookup.
+// maxLookupReads is the maximum number of concurrent reads of a stackLookup. A lookup of
+// more stacks tries a listing first.
 const maxLookupReads = 8
+
+// listedPerName limits that listing, so that its cost does not grow with the other stacks.
+const listedPerName = 4
 
 // stackLookup reads the state of stacks, only to add detail to a command's message. It ignores
 // errors, because the lookup must not change the command's outcome.
@@ -41,6 +46,71 @@ func lookUpStacks(
 ) *stackLookup {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &stackLookup{cancel: cancel, found: map[string]foundStack{}}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if len(names) > maxLookupReads {
+			names = l.list(ctx, cl, names, o)
+		}
+		l.readAll(ctx, cl, names, o)
+	}()
+	select {
+	case <-done:
+	case <-time.After(lookupWait):
+	}
+	return l
+}
+
+// list looks for the named stacks in one page of the queues that have the names' common prefix. It
+// returns the names that still need a read of their own.
+func (l *stackLookup) list(
+	ctx context.Context, cl *client.Client, names []string, o client.ReadOptions,
+) (rest []string) {
+	limit := min(listedPerName*len(names), itemsPage)
+	page, err := cl.ListQueues(ctx, client.ListOptions{
+		ReadOptions: o, Prefix: commonPrefix(names), Limit: uint64(limit),
+	})
+	if err != nil {
+		return names
+	}
+	listed := map[string]client.Queue{}
+	for _, q := range page.Queues {
+		if q.DB == 0 && !q.IsGroup {
+			listed[q.Name] = q
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, name := range names {
+		q, isListed := listed[name]
+		// A dead-letter stack is a part of its queue's row, which lacks its other counts.
+		if strings.HasSuffix(name, deadSuffix) || !isListed && page.Next != "" {
+			rest = append(rest, name)
+			continue
+		}
+		l.found[name] = foundStack{client.Stack{
+			Name: name, Size: q.Waiting - q.Parked, Parked: q.Parked, Reserved: q.Reserved,
+			Delayed: q.Delayed, Paused: q.Paused, Limit: q.Limit,
+		}, page.Index}
+	}
+	return rest
+}
+
+// commonPrefix returns the longest prefix of all names. There must be a name.
+func commonPrefix(names []string) string {
+	prefix := names[0]
+	for _, name := range names {
+		for !strings.HasPrefix(name, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	return prefix
+}
+
+// readAll sends a read for each name, and waits for the replies.
+func (l *stackLookup) readAll(
+	ctx context.Context, cl *client.Client, names []string, o client.ReadOptions,
+) {
 	queue := make(chan string, len(names))
 	for _, name := range names {
 		queue <- name
@@ -54,16 +124,7 @@ func lookUpStacks(
 			}
 		})
 	}
-	done := make(chan struct{})
-	go func() {
-		readers.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-	case <-time.After(lookupWait):
-	}
-	return l
+	readers.Wait()
 }
 
 func (l *stackLookup) read(
