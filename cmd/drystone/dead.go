@@ -34,10 +34,14 @@ An item that was pushed there, or failed before cluster version 6, has the ID 0.
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.ListDeadOptions{Limit: itemsPage, Newest: newest}); ; {
 					page, err := cl.ListDead(ctx, args[0], o)
-					for i := 0; i < len(page.Items) && err == nil; i++ {
-						err = printDead(c, g.JSON, &page.Items[i])
+					if err != nil {
+						return err
 					}
-					if o.After = page.Next; err != nil || page.Next == "" {
+					err = cli.PrintEach(c.OutOrStdout(), page.Items, func(row *client.DeadItem) error {
+						return printDead(c, g.JSON, row)
+					})
+					o.After = page.Next
+					if err != nil || page.Next == "" {
 						return err
 					}
 				}

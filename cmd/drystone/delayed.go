@@ -39,10 +39,14 @@ tabs. --json adds the unique name and the group.`,
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.ListDelayedOptions{Limit: itemsPage}); ; {
 					page, err := cl.ListDelayed(ctx, args[0], o)
-					for i := 0; i < len(page.Items) && err == nil; i++ {
-						err = printDelayed(c, g.JSON, &page.Items[i])
+					if err != nil {
+						return err
 					}
-					if o.After = page.Next; err != nil || page.Next == "" {
+					err = cli.PrintEach(c.OutOrStdout(), page.Items, func(row *client.DelayedItem) error {
+						return printDelayed(c, g.JSON, row)
+					})
+					o.After = page.Next
+					if err != nil || page.Next == "" {
 						return err
 					}
 				}

@@ -86,12 +86,11 @@ func listGroups(ctx context.Context, cl *client.Client, stack string, o client.L
 	return groups, nil
 }
 
-func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) (err error) {
+func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) error {
 	if asJSON {
-		for i := 0; i < len(groups) && err == nil; i++ {
-			err = cli.PrintJSON(c.OutOrStdout(), groups[i])
-		}
-		return err
+		return cli.PrintEach(c.OutOrStdout(), groups, func(group *client.Group) error {
+			return cli.PrintJSON(c.OutOrStdout(), group)
+		})
 	}
 	table := cli.Table{
 		Header: []string{"NAME", "WAITING", "PARKED", "RESERVED", "DELAYED", "RETRY", "ERROR"},

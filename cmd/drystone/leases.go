@@ -25,10 +25,14 @@ running time.`,
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				for o := (client.LeasesOptions{Limit: itemsPage}); ; {
 					page, err := cl.Leases(ctx, args[0], o)
-					for i := 0; i < len(page.Leases) && err == nil; i++ {
-						err = printListedLease(c, g, &page.Leases[i])
+					if err != nil {
+						return err
 					}
-					if o.After = page.Next; err != nil || page.Next == "" {
+					err = cli.PrintEach(c.OutOrStdout(), page.Leases, func(row *client.Lease) error {
+						return printListedLease(c, g, row)
+					})
+					o.After = page.Next
+					if err != nil || page.Next == "" {
 						return err
 					}
 				}

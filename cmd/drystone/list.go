@@ -37,10 +37,11 @@ func listCommand(
 				if err != nil {
 					return err
 				}
-				for _, l := range lines {
-					if err := l.print(c, g, *adds); err != nil {
-						return err
-					}
+				err = cli.PrintEach(c.OutOrStdout(), lines, func(l *listEntry) error {
+					return l.print(c, g, *adds)
+				})
+				if err != nil {
+					return err
 				}
 				if o.After = next; next == "" {
 					return nil

@@ -53,12 +53,11 @@ lag is WAITING, and its pending entries are RESERVED.`,
 	return c
 }
 
-func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) (err error) {
+func printQueues(c *cobra.Command, asJSON bool, queues []client.Queue) error {
 	if asJSON {
-		for i := 0; i < len(queues) && err == nil; i++ {
-			err = printQueueJSON(c, queues[i])
-		}
-		return err
+		return cli.PrintEach(c.OutOrStdout(), queues, func(q *client.Queue) error {
+			return printQueueJSON(c, *q)
+		})
 	}
 	header := []string{"NAME", "DB", "WAITING", "RESERVED", "DELAYED", "DEAD", "OLDEST"}
 	if slices.ContainsFunc(queues, func(q client.Queue) bool { return q.IsGroup }) {

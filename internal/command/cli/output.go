@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -34,17 +35,19 @@ func (t *Table) Print(w io.Writer) {
 			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
 		}
 	}
-	for _, row := range all {
+	// A command's standard output records a write error, which checkOutput reports.
+	_ = PrintEach(w, all, func(row *[]string) error {
 		var line strings.Builder
-		for i, cell := range row {
+		for i, cell := range *row {
 			if slices.Contains(t.Without, t.Header[i]) {
 				continue
 			}
 			line.WriteString(cell)
 			line.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell)+2))
 		}
-		fmt.Fprintln(w, strings.TrimRight(line.String(), " "))
-	}
+		_, err := fmt.Fprintln(w, strings.TrimRight(line.String(), " "))
+		return err
+	})
 }
 
 // Dash returns s, or "-" for an empty table cell.
@@ -67,13 +70,31 @@ func PrintValues(w io.Writer, values [][]byte) error { return PrintEnded(w, valu
 
 // PrintEnded prints raw values, each followed by the byte end.
 func PrintEnded(w io.Writer, values [][]byte, end byte) error {
-	for _, v := range values {
-		if _, err := w.Write(append(v[:len(v):len(v)], end)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return PrintEach(w, values, func(v *[]byte) error {
+		_, err := w.Write(append(slices.Clip(*v), end))
+		return err
+	})
 }
+
+// PrintEach calls print for each row, until it fails. If w is a command's standard output,
+// PrintEach combines the writes to it, so that a long listing does not cost a system call for each
+// line. All output is written when PrintEach returns. print must not wait, or write to standard
+// error.
+func PrintEach[T any](w io.Writer, rows []T, print func(*T) error) (err error) {
+	if o, isOutput := w.(*output); isOutput {
+		o.beginBatch()
+		defer func() { err = cmp.Or(o.endBatch(), err) }()
+	}
+	for i := 0; i < len(rows) && err == nil; i++ {
+		err = print(&rows[i])
+	}
+	return err
+}
+
+// maxBatchBytes limits the writes that PrintEach combines. Linux keeps a write of this size to a
+// pipe in one piece, and a batch ends only between two writes. So the lines of commands that share
+// a pipe stay whole.
+const maxBatchBytes = 4096
 
 // output wraps standard output, and records the first write error so that the command fails if its
 // result was lost. It is safe for concurrent use.
@@ -81,11 +102,51 @@ type output struct {
 	to    io.Writer
 	mu    sync.Mutex
 	first error
+
+	isBatching bool
+	batch      []byte // accepted by Write, but not yet written
 }
 
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if len(o.batch)+len(p) > maxBatchBytes {
+		if err := o.flush(); err != nil {
+			return 0, err
+		}
+	}
+	if o.isBatching && len(p) <= maxBatchBytes {
+		o.batch = append(o.batch, p...)
+		return len(p), nil
+	}
+	return o.write(p)
+}
+
+func (o *output) beginBatch() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBatching = true
+}
+
+func (o *output) endBatch() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBatching = false
+	return o.flush()
+}
+
+// flush writes the batch. The caller holds o.mu.
+func (o *output) flush() error {
+	if len(o.batch) == 0 {
+		return nil
+	}
+	_, err := o.write(o.batch)
+	o.batch = o.batch[:0]
+	return err
+}
+
+// write writes p at once. The caller holds o.mu.
+func (o *output) write(p []byte) (int, error) {
 	n, err := o.to.Write(p)
 	if o.first == nil {
 		o.first = err

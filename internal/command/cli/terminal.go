@@ -65,7 +65,10 @@ func (t *terminal) flush() {
 func Terminal(w io.Writer) *os.File {
 	switch w := w.(type) {
 	case *output:
-		return Terminal(w.to)
+		// guardTerminal has examined the file already. Doing it again costs a system call for each cell.
+		if t, isTerminal := w.to.(*terminal); isTerminal {
+			return t.file
+		}
 	case *terminal:
 		return w.file
 	case *os.File:
