@@ -19,8 +19,15 @@ import (
 // all keys, and may no longer reach back to that page when the listing ends. An open stream does
 // not depend on that history.
 
-// listPage is how many names a listing asks for at a time.
-const listPage = 1000
+const (
+	// listPage is how many names a listing asks for at a time.
+	listPage = 1000
+	// listBatchKeys is how many values a listing reads at a time, at most. Each takes a connection.
+	listBatchKeys = 32
+	// listBatchBytes bounds a batch whose values are no larger than those of the previous batch. For
+	// example, a value of 100 KiB is followed by a batch of 10 keys.
+	listBatchBytes = 1 << 20
+)
 
 // listAndFollow yields a listing, and then the changes. It returns nil when the caller wants no
 // more.
@@ -91,54 +98,122 @@ func (w *watch) readPage(ctx context.Context, after string) (KeyList, error) {
 // caller has from before a gap, and that were on no page.
 func (w *watch) listPages(ctx context.Context, page KeyList) (err error) {
 	unlisted := maps.Clone(w.known)
+	reader := listReader{watch: w, batchSize: 1}
 	for {
-		for _, k := range page.Keys {
+		names := make([]string, len(page.Keys))
+		for i, k := range page.Keys {
+			names[i] = k.Key
 			delete(unlisted, k.Key)
-			if err := w.listKey(ctx, k.Key, page.Index); err != nil || w.left {
-				return err
-			}
+		}
+		if err := reader.listKeys(ctx, names, page.Index); err != nil || w.left {
+			return err
 		}
 		if page.Next == "" {
-			break
+			return reader.listKeys(ctx, slices.Sorted(maps.Keys(unlisted)), page.Index)
 		}
 		if page, err = w.readPage(ctx, page.Next); err != nil {
 			return err
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(unlisted)) {
-		if err := w.listKey(ctx, key, page.Index); err != nil || w.left {
+}
+
+// listReader reads the values of a listing in batches of concurrent reads. The batches double while
+// the values are small, so a short listing opens few connections, and large values are read one at
+// a time.
+type listReader struct {
+	watch     *watch
+	batchSize int // the number of keys in the next batch
+}
+
+// keyState is the state of a key, as the event that leads to it.
+type keyState struct {
+	event Event
+	op    uint64 // the state reflects all changes of the key up to this op
+}
+
+// listKeys yields the states of keys in order, as of the log index minIndex or later.
+func (r *listReader) listKeys(ctx context.Context, keys []string, minIndex uint64) error {
+	for len(keys) > 0 {
+		states, err := r.readBatch(ctx, keys[:min(len(keys), r.batchSize)], minIndex)
+		if err != nil {
 			return err
+		}
+		for _, state := range states {
+			r.watch.emitState(state)
+			keys = keys[1:]
+			if r.watch.left {
+				return nil
+			}
+			if ctx.Err() != nil {
+				break // the next read returns the context's error
+			}
 		}
 	}
 	return nil
 }
 
-// listKey yields the state of a key as of the log index minIndex or later. It yields nothing if the
-// key is missing, unless the caller has the key from before a gap.
-func (w *watch) listKey(ctx context.Context, key string, minIndex uint64) error {
+// readBatch returns the states of some leading keys, and chooses the size of the next batch.
+//
+// Only a read of a single key is retried, or returns an error. After a concurrent read has failed,
+// the next batch has only that key. So an outage is reported once, an overloaded node gets one read
+// at a time, and large values that time out together on a narrow link still arrive.
+func (r *listReader) readBatch(ctx context.Context, keys []string, minIndex uint64) (
+	[]keyState, error,
+) {
+	w := r.watch
+	states := make([]keyState, len(keys))
+	errs := make([]error, len(keys))
+	if len(keys) == 1 {
+		var err error
+		states[0], err = retryRead(ctx, w, func(ctx context.Context) (keyState, error) {
+			return w.readState(ctx, keys[0], minIndex)
+		})
+		if err != nil {
+			return nil, err
+		}
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, w.options.silence())
+		defer cancel()
+		inParallel(len(keys), func(i int) { states[i], errs[i] = w.readState(ctx, keys[i], minIndex) })
+	}
+	largest := 1
+	for i, state := range states {
+		if errs[i] != nil {
+			r.batchSize = 1
+			return states[:i], nil
+		}
+		largest = max(largest, len(state.event.Value))
+	}
+	r.batchSize = max(1, min(2*r.batchSize, listBatchKeys, listBatchBytes/largest))
+	return states, nil
+}
+
+// readState returns the state of a key as of the log index minIndex or later.
+func (w *watch) readState(ctx context.Context, key string, minIndex uint64) (keyState, error) {
 	// Any state at least as recent as the page will do, and such a read needs no round trip to the
 	// leader.
-	v, err := retryRead(ctx, w, func(ctx context.Context) (Value, error) {
-		return w.client.Get(ctx, key, ReadOptions{Stale: true, MinIndex: minIndex})
-	})
-	event := Event{Type: EventPut, Key: key, Value: v.Value, Revision: v.Revision}
-	op := opOf(v.Revision)
+	v, err := w.client.Get(ctx, key, ReadOptions{Stale: true, MinIndex: minIndex})
+	put := Event{Type: EventPut, Key: key, Value: v.Value, Revision: v.Revision}
 	switch failure, _ := errors.AsType[*Error](err); {
 	case isMissingKey(err):
-		event = Event{Type: EventDelete, Key: key}
-		op = failure.Op
+		return keyState{Event{Type: EventDelete, Key: key}, failure.Op}, nil
 	case err != nil:
-		return err
+		return keyState{}, err
 	case v.Revision == unknownRevision:
-		op = v.Op // the value reflects all changes up to the op of the read
+		return keyState{put, v.Op}, nil // the value reflects all changes up to the op of the read
 	}
-	if op > opOf(w.last) {
-		w.listed[key] = op
+	return keyState{put, opOf(v.Revision)}, nil
+}
+
+// emitState yields the state of a key. It yields nothing if the key is missing, unless the caller
+// has the key from before a gap.
+func (w *watch) emitState(s keyState) {
+	if s.op > opOf(w.last) {
+		w.listed[s.event.Key] = s.op
 	}
-	if event.Type == EventPut || w.known[key] {
-		w.emit(event)
+	if s.event.Type == EventPut || w.known[s.event.Key] {
+		w.emit(s.event)
 	}
-	return nil
 }
 
 // isMissingKey reports whether the error of a Get means that there is no key with the name.
