@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -122,5 +123,56 @@ func TestEnqueueManyCountsNamesInTheSizeOfARequest(t *testing.T) {
 	results, err := jobs.EnqueueMany(t.Context(), numbersBelow(300), named)
 	if err != nil || len(results) != 300 {
 		t.Errorf("%d results: %v", len(results), err)
+	}
+}
+
+func TestEnqueueManyJoinsInterleavedGroups(t *testing.T) {
+	t.Parallel()
+	c, link := clientWithTxnLink(t)
+	options := func(n int) client.EnqueueOptions {
+		return client.EnqueueOptions{Group: fmt.Sprint(n % 100)}
+	}
+	_, err := client.NewJobs[int](c, "jobs").EnqueueMany(t.Context(), numbersBelow(4000), options)
+	// One step for each job would take 32 requests. A retry on a busy machine may add a request.
+	if sent := link.sent.Load(); sent > 8 || err != nil {
+		t.Errorf("%d transactions were sent: %v", sent, err)
+	}
+}
+
+// Jobs that share a push leave their stack in the same order as jobs that are enqueued one by one.
+func TestEnqueueManyKeepsTheTurnsOfGroups(t *testing.T) {
+	options := func(value string) (o client.EnqueueOptions) {
+		n, _ := strconv.Atoi(value)
+		o.Group = []string{"a", "b", "a", "", "c", "b", "a"}[n%7]
+		switch {
+		case n%11 == 0:
+			o.Unique = fmt.Sprint(n % 33)
+		case n%13 == 0:
+			o.Delay = time.Hour
+		case n%17 == 0 && o.Group != "":
+			o.GroupConcurrency = 1000
+		}
+		return o
+	}
+	for _, suffix := range []string{"", ".dead"} {
+		check := func(r *pipeRig) {
+			many, single := r.queue("many"+suffix), r.queue("single"+suffix)
+			values := pipeNames(300)
+			results, err := many.EnqueueMany(r.Context(), values, options)
+			r.check(err)
+			for i, value := range values {
+				want, err := single.Enqueue(r.Context(), value, options(value))
+				r.check(err)
+				if got := results[i]; got.Duplicate != want.Duplicate || (got.Job == 0) != (want.Job == 0) {
+					r.Errorf("job %d has the result %+v, want %+v", i, got, want)
+				}
+			}
+			got := popAll(r.T, r.c, many.Stack())
+			want := popAll(r.T, r.c, single.Stack())
+			if !slices.Equal(got, want) || len(got) < 200 {
+				r.Errorf("the jobs leave in the order %v, want %v", got, want)
+			}
+		}
+		t.Run("jobs"+suffix, func(t *testing.T) { withPipeRig(t, check) })
 	}
 }

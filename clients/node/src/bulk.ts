@@ -28,11 +28,13 @@ export interface PushResult {
   duplicates?: { position: number; job: number }[];
 }
 
-/** Adjacent jobs whose options are equal, apart from their names. All have a name, or none has. */
+/** Jobs whose options are equal, apart from their names. All have a name, or none has. */
 interface Run {
   fields: PushFields;
   values: string[];
   names: string[];
+  /** Of the jobs in the request, from 0. */
+  positions: number[];
 }
 
 /** Enqueues the jobs in order, with one request at a time. */
@@ -47,9 +49,14 @@ export async function enqueueAll(call: Call, stack: string, jobs: BulkJob[]): Pr
         { then: runs.map((run) => toStep(stack, run)) },
         "the next jobs may have been enqueued; with unique and keepMs, they are safe to repeat",
       );
-      for (const [index, run] of runs.entries()) {
-        results.push(...toEnqueued(run.values.length, reply.results[index] ?? {}));
+      const batch: Enqueued[] = [];
+      for (const [index, { positions }] of runs.entries()) {
+        const enqueued = toEnqueued(positions.length, reply.results[index] ?? {});
+        for (const [offset, position] of positions.entries()) {
+          batch[position] = enqueued[offset] as Enqueued;
+        }
       }
+      results.push(...batch);
     }
     return results;
   } catch (error) {
@@ -94,16 +101,17 @@ function takeBatch(
   maxBytes: number,
 ): { runs: Run[]; count: number } {
   const runs: Run[] = [];
+  const latestOfGroup = new Map<string | undefined, Run>();
   let count = 0;
   let bytes = 0;
   let names = 0;
   for (const { value, fields } of jobs.slice(first, first + maxBatchJobs)) {
-    let run = runs.at(-1);
+    let run = mayOvertake(stack, fields) ? latestOfGroup.get(fields.group) : runs.at(-1);
     // JSON in a JSON string at most doubles. Another text may exceed that, and is then refused.
     bytes += 2 * Buffer.byteLength(value) + maxEscapedBytes * ((fields.unique?.length ?? 0) + 1);
     names += Number(fields.unique !== undefined);
     if (!run || !canShareStep(run.fields, fields)) {
-      run = { fields, values: [], names: [] };
+      run = { fields, values: [], names: [], positions: [] };
       bytes += stepOverheadBytes + maxEscapedBytes * (stack.length + (fields.group?.length ?? 0));
     }
     const isNewRun = run.values.length === 0;
@@ -113,7 +121,9 @@ function takeBatch(
     }
     if (isNewRun) {
       runs.push(run);
+      latestOfGroup.set(fields.group, run);
     }
+    run.positions.push(count);
     run.values.push(value);
     if (fields.unique !== undefined) {
       run.names.push(fields.unique);
@@ -121,6 +131,18 @@ function takeBatch(
     count++;
   }
   return { runs, count };
+}
+
+/**
+ * Reports whether a job may join an earlier run of its group, ahead of the jobs of other groups.
+ * That has the same effect, because the job is parked behind its group's earlier job either way. But
+ * unique and delayed jobs get their IDs in the order of the runs, and a dead-letter stack parks no
+ * jobs.
+ */
+function mayOvertake(stack: string, { group, unique, delay_ms, at }: PushFields): boolean {
+  return (
+    group !== undefined && unique === undefined && !delay_ms && !at && !stack.endsWith(".dead")
+  );
 }
 
 function canShareStep(a: PushFields, b: PushFields): boolean {

@@ -111,7 +111,8 @@ export class Queue<T = unknown> {
   /**
    * Adds any number of jobs in order, and returns a result for each. It checks all before it sends
    * any, in requests of up to 2,000 jobs. It is fastest if adjacent jobs have equal options, apart
-   * from `unique`. `retryForMs` applies to each request.
+   * from `unique`. The jobs of up to 128 groups need not be adjacent, unless they are unique or
+   * delayed. `retryForMs` applies to each request.
    *
    * @param jobOptions returns the options of a job.
    * @throws RefusedError if only the jobs in its `confirmed` were enqueued.

@@ -199,6 +199,30 @@ suite("enqueueMany", concurrently, () => {
     assert.equal((await node.counts(name)).size, 12);
   });
 
+  test("joins the interleaved jobs of a group, and keeps the groups' turns", async (t) => {
+    const { queue, proxy, drain } = await setUp(t, node);
+    const results = await queue.enqueueMany(range(200), (_, n) => ({
+      group: `g${n % 10}`,
+      unique: n === 105 ? "named" : undefined,
+    }));
+    assert.equal(new Set(proxy.seen("push").map(({ key }) => key)).size, 1);
+    assert.deepEqual(
+      range(200).filter((n) => results[n]?.job !== undefined),
+      [105],
+    );
+    const order: number[] = [];
+    await drain((n) => order.push(n as number));
+    assert.deepEqual(order, range(200));
+  });
+
+  test("keeps the order of groups among dead letters", async (t) => {
+    const { client, name } = await setUp(t, node);
+    await new Queue(client, `${name}.dead`).enqueueMany(range(4), (_, n) => ({
+      group: `g${n % 2}`,
+    }));
+    assert.deepEqual(await node.waiting(`${name}.dead`), range(4).map(String));
+  });
+
   const kinds: Record<string, (index: number) => JobOptions> = {
     "equal options": () => ({}),
     "a delay": () => ({ delayMs: 1 }),

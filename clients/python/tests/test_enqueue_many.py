@@ -53,6 +53,25 @@ class EnqueueManyTest(TestCase):
             self.assertEqual(len(self.queue.enqueue_many(range(count), options=options)), count)
             self.assertEqual(self.batches(), batches)
 
+    def test_interleaved_groups_share_pushes(self):
+        self.queue.enqueue_many(range(4000), options=lambda n: {"group": str(n % 100)})
+        self.assertEqual(self.batches(), 2 * [100 * [20]])
+
+    def test_job_overtakes_only_other_groups(self):
+        later = {"group": "a", "delay": timedelta(seconds=1)}
+        options = [{"group": "a"}, later | {"group": "b"}, {"group": "a"}, later, {"group": "a"}]
+        options += [later | {"group": "b"}]
+        results = [{}, {"delayed": [7]}, {"delayed": [8]}, {}, {"delayed": [9]}]
+        self.node.script("txn", (200, {"results": results}))
+        got = self.queue.enqueue_many(range(6), options=options.__getitem__)
+        self.assertEqual([result.job for result in got], [None, 7, None, 8, None, 9])
+        self.assertEqual(self.batches(), [[2, 1, 1, 1, 1]])
+
+    def test_dead_letters_keep_their_order(self):
+        letters = drystone.Queue(self.client, "mails.dead")
+        letters.enqueue_many(list("aba"), options=lambda name: {"group": name})
+        self.assertEqual(self.batches(), [[1, 1, 1]])
+
     def test_size_follows_the_setting(self):
         self.node.defaults["describe"] = 200, {"max_value_bytes": 4096}
         name = 255 * "\x01"
