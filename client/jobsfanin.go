@@ -33,6 +33,9 @@ const (
 	fanInIDDigits    = 16
 	alarmSuffixBytes = 8
 	maxFanInKeep     = maxDelay / 2
+	// maxMarkerWrites is how many transactions of markers are sent at a time. With the longest names,
+	// they have about as many bytes as one request of EnqueueMany.
+	maxMarkerWrites = 16
 )
 
 // fanIn is the head of a fan-in.
@@ -88,8 +91,8 @@ func (n fanInName) checkParts(parts []string) error {
 }
 
 // EnqueueWhen adds a pending job, which is enqueued when each of the parts has arrived: see Arrive.
-// Without parts, it is Enqueue. It sends a request for each 128 parts. Each arrival reads and sends
-// value again, so keep that small.
+// Without parts, it is Enqueue. It sends a request for each 128 parts, up to 16 at a time. Each
+// arrival reads and sends value again, so keep that small.
 //
 // Call it before any job that brings a part is enqueued, because an early part is ignored. In a job
 // function, call it before the job's own effect, because it can fail.
@@ -172,27 +175,47 @@ func (c *Client) createFanIn(ctx context.Context, f *fanIn, parts []string) (Enq
 		putStep(f.counterKey(), []byte(strconv.Itoa(len(parts))), keep),
 		alarm.stepFor(f.name.deadStack()),
 	}
-	isNew := []any{Fields{"key": f.name.headKey(), "exists": false}}
-	for {
-		var steps []any
-		for _, part := range parts[:min(len(parts), maxSteps)] {
-			steps = append(steps, putStep(f.markerKey(part), nil, 2*keep))
-		}
-		parts = parts[len(steps):]
-		isLast := len(steps)+len(rest) <= maxSteps
-		if isLast {
-			steps = append(steps, rest...)
-		}
-		var reply struct{ Succeeded bool }
-		k := postJSON("/v1/txn", map[string][]any{"if": isNew, "then": steps})
-		meta, err := c.write(ctx, k, WriteOptions{}, &reply)
-		if err != nil {
-			return Enqueued{}, explainFanInError(err)
-		}
-		if isLast || !reply.Succeeded {
-			return Enqueued{Meta: meta, Duplicate: !reply.Succeeded}, nil
+	chunks := slices.Collect(slices.Chunk(parts, maxSteps))
+	var lastParts []string
+	if last := len(chunks) - 1; len(chunks[last])+len(rest) <= maxSteps {
+		lastParts = chunks[last]
+		chunks = chunks[:last]
+	}
+	// The first transaction goes alone, so that a duplicate or a refusal costs only one.
+	for count := 1; len(chunks) > 0; count = maxMarkerWrites {
+		batch := chunks[:min(len(chunks), count)]
+		chunks = chunks[len(batch):]
+		results := make([]Enqueued, len(batch))
+		errs := make([]error, len(batch))
+		inParallel(len(batch), func(i int) { results[i], errs[i] = c.writeMarkers(ctx, f, batch[i]) })
+		for i, result := range results {
+			if result.Duplicate || errs[i] != nil {
+				return result, errs[i]
+			}
 		}
 	}
+	return c.writeMarkers(ctx, f, lastParts, rest...)
+}
+
+// writeMarkers sends one transaction of createFanIn, with the markers of parts and further steps.
+func (c *Client) writeMarkers(ctx context.Context, f *fanIn, parts []string, further ...any) (
+	Enqueued, error,
+) {
+	keep := time.Duration(f.Push.KeepMs) * time.Millisecond
+	var steps []any
+	for _, part := range parts {
+		steps = append(steps, putStep(f.markerKey(part), nil, 2*keep))
+	}
+	k := postJSON("/v1/txn", map[string][]any{
+		"if":   {Fields{"key": f.name.headKey(), "exists": false}},
+		"then": append(steps, further...),
+	})
+	var reply struct{ Succeeded bool }
+	meta, err := c.write(ctx, k, WriteOptions{}, &reply)
+	if err != nil {
+		return Enqueued{}, explainFanInError(err)
+	}
+	return Enqueued{Meta: meta, Duplicate: !reply.Succeeded}, nil
 }
 
 // explainFanInError removes from the error of a transaction what EnqueueWhen's caller cannot use.

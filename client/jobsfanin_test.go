@@ -72,6 +72,45 @@ func TestFanInOfTenThousand(t *testing.T) {
 	})
 }
 
+func TestFanInWritesMarkersTogether(t *testing.T) {
+	// The last transaction has space for 124 markers beside the head.
+	for parts, want := range map[int][2]int{124: {1, 1}, 125: {2, 2}, 33*128 + 1: {34, 4}} {
+		check := func(r *pipeRig) {
+			link := zoneLink{selects: func(path string, _ []byte) bool { return path == "/v1/txn" }}
+			link.connect(r)
+			sum := r.queue("sum")
+			r.when(sum, "all", pipeNames(parts)...)
+			if got := [2]int{link.requests, link.roundTrips}; got != want {
+				r.Errorf("%d parts took %v requests and round trips, want %v", parts, got, want)
+			}
+			h, err := sum.History(r.Context(), "all")
+			if h.State != client.JobPending || len(h.Missing) != parts {
+				r.Error(h.State, len(h.Missing), err)
+			}
+			again := r.when(sum, "all", pipeNames(parts)...)
+			if !again.Duplicate || link.requests != want[0]+1 {
+				r.Errorf("the second call returns %+v after %d requests", again, link.requests-want[0])
+			}
+		}
+		t.Run(strconv.Itoa(parts), func(t *testing.T) { withPipeRig(t, check) })
+	}
+}
+
+// The head must not be written if one of the concurrent transactions fails.
+func TestFanInNeedsAllMarkers(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		isOnePart := func(_ string, body []byte) bool { return strings.Contains(string(body), `/500"`) }
+		link := zoneLink{selects: isOnePart, hangs: func(string) bool { return true }}
+		link.connect(r)
+		o := client.EnqueueOptions{Unique: "all", Keep: pipeDay}
+		_, err := r.queue("sum").EnqueueWhen(r.Context(), pipeNames(1000), "", o)
+		_, historyErr := r.queue("sum").History(r.Context(), "all")
+		if err == nil || !errors.Is(historyErr, client.ErrNoSuchJob) {
+			r.Errorf("EnqueueWhen returns %v, and History %v", err, historyErr)
+		}
+	})
+}
+
 func TestFanInLateMembers(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {
 		ctx, mail, members := r.Context(), r.queue("mail"), r.queue("members")

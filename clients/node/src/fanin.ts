@@ -5,6 +5,7 @@
 import { createHash, randomBytes } from "node:crypto";
 
 import { checkName, cutText, show } from "./arguments.ts";
+import { chunk } from "./background/batches.ts";
 import { type Call, readIfExists } from "./calls.ts";
 import { type Cluster, pathOf, type Persistence } from "./cluster.ts";
 import { invalid, RefusedError } from "./errors.ts";
@@ -13,6 +14,8 @@ import { maxUniqueBytes, type Push } from "./options.ts";
 import { maxNameBytes, maxSteps, putStep, type Step } from "./transaction.ts";
 
 const maxParts = 100_000;
+/** With the longest names, this many transactions are about as large as one of `enqueueMany`. */
+const maxMarkerWrites = 16;
 const idDigits = 16;
 const alarmSuffixDigits = 8;
 
@@ -160,22 +163,28 @@ export async function createFanIn(
     putStep(counterKey(fanIn), String(parts.length), keepMs),
     { do: "push", stack: deadStack(name.stack), value, ...alarmFields },
   ];
-  for (let first = 0; ; first += maxSteps) {
-    const chunk = parts.slice(first, first + maxSteps);
-    const markers = chunk.map((part) => putStep(markerKey(fanIn, part), "", fanIn.ttlMs));
-    const isLast = markers.length + rest.length <= maxSteps;
+  const write = async (someParts: string[], further: Step[] = []): Promise<boolean> => {
+    const markers = someParts.map((part) => putStep(markerKey(fanIn, part), "", fanIn.ttlMs));
     const { succeeded } = await call.write(
       // Without the condition, it could restore the marker of a part that has arrived.
-      {
-        if: [{ key: headKey(name), exists: false }],
-        then: isLast ? [...markers, ...rest] : markers,
-      },
+      { if: [{ key: headKey(name), exists: false }], then: [...markers, ...further] },
       "the pending job may have been added, so call enqueueWhen again, which adds it at most once",
     );
-    if (isLast || !succeeded) {
-      return succeeded;
+    return succeeded;
+  };
+  const chunks = chunk(parts, maxSteps);
+  const hasSpace = (chunks.at(-1)?.length ?? 0) + rest.length <= maxSteps;
+  const lastParts = hasSpace ? chunks.pop() : undefined;
+  // The first transaction goes alone, so that a duplicate or a refusal costs only one.
+  for (const batch of [chunks.slice(0, 1), ...chunk(chunks.slice(1), maxMarkerWrites)]) {
+    const writes = batch.map((someParts) => write(someParts));
+    await Promise.allSettled(writes); // no request outlives the call
+    const results = await Promise.all(writes);
+    if (results.includes(false)) {
+      return false;
     }
   }
+  return write(lastParts ?? [], rest);
 }
 
 /** Beside a dead letter with the job's name, the alarm would be a duplicate, so it gets another. */

@@ -282,3 +282,31 @@ suite("enqueueMany", concurrently, () => {
     assert.equal(error.key, (await last).key);
   });
 });
+
+suite("enqueueWhen", concurrently, () => {
+  const parts = range(17 * 128 + 1).map(String);
+  const options = { unique: "all", keepMs: hourMs };
+
+  test("writes 16 transactions of markers at a time", async (t) => {
+    const { queue, proxy } = await setUp(t, node);
+    const countWrites = (): number => new Set(proxy.seen("put").map(({ key }) => key)).size;
+    proxy.fault = async (exchange) => {
+      await until("all writes are under way", () => countWrites() <= 1 || countWrites() === 17);
+      await exchange.pass();
+    };
+    assert.equal((await queue.enqueueWhen(parts, 1, options)).duplicate, false);
+    proxy.fault = undefined;
+    assert.equal((await queue.history("all"))?.missing.length, parts.length);
+    assert.equal((await queue.enqueueWhen(parts, 1, options)).duplicate, true);
+  });
+
+  test("adds no job if one of those transactions fails", async (t) => {
+    const { queue, proxy } = await setUp(t, node);
+    void proxy.once("put", (exchange) => exchange.pass());
+    void proxy.once("put", (exchange) => {
+      exchange.refuse(403, "forbidden");
+    });
+    await rejection(queue.enqueueWhen(parts, 1, options), RefusedError);
+    assert.equal(await queue.history("all"), undefined);
+  });
+});

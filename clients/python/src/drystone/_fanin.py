@@ -23,6 +23,7 @@ from ._arguments import MAX_DELAY, encode_json
 from ._cluster import Cluster, Request, new_key
 from ._keys import MAX_NAME_BYTES, Reader, put_step
 from ._options import MAX_UNIQUE_BYTES, JobOptions
+from ._parallel import map_in_parallel
 
 MAX_PARTS = 100_000
 MAX_STEPS = 128  # a node's limit on each branch of a transaction
@@ -186,16 +187,16 @@ def create(
         {"do": "push", "stack": fan_in.dead_letters, **alarm},
     ]
     is_new = {"key": fan_in.head, "exists": False}
-    for start in range(0, len(parts) + len(last), MAX_STEPS):
-        chunk = parts[start:start + MAX_STEPS]
-        steps = [put_step(fan_in.marker(part), "", 2 * keep_ms) for part in chunk]
-        if len(steps) + len(last) <= MAX_STEPS:
-            steps += last
-        request = Request("/v1/txn", {"if": [is_new], "then": steps}, key=new_key())
+
+    def write(chunk: list[str], further: Iterable[Step] = ()) -> bool:
+        markers = [put_step(fan_in.marker(part), "", 2 * keep_ms) for part in chunk]
+        request = Request("/v1/txn", {"if": [is_new], "then": [*markers, *further]}, key=new_key())
         reply = cluster.write(request, "the job", "call enqueue_when again", retry_seconds)
-        if not reply.body["succeeded"]:
-            return False
-    return True
+        return bool(reply.body["succeeded"])
+
+    chunks = [parts[start:start + MAX_STEPS] for start in range(0, len(parts), MAX_STEPS)]
+    last_parts = chunks.pop() if len(chunks[-1]) + len(last) <= MAX_STEPS else []
+    return all(map_in_parallel(write, chunks)) and write(last_parts, last)
 
 
 def rename_alarm(unique: str) -> str:

@@ -19,6 +19,7 @@ from ._fanin import find_waiting
 from ._keys import MAX_NAME_BYTES, Reader
 from ._lease import Job
 from ._options import MAX_UNIQUE_BYTES
+from ._parallel import map_in_parallel
 
 MAX_RECORDED_FAILURES = 20
 MAX_ERROR_BYTES = 1024
@@ -131,7 +132,8 @@ def read_runs(reader: Reader, stack: str, unique: str) -> list[Run]:
     prefix = runs_prefix(stack, unique)
     revisions = reader.list_suffixes(prefix) if may_have_runs(stack) else {}
     suffixes = sorted(filter(SUFFIX.fullmatch, revisions), key=revisions.__getitem__)
-    return [run for suffix in suffixes if (run := read_run(reader, prefix + suffix))]
+    runs = map_in_parallel(lambda suffix: read_run(reader, prefix + suffix), suffixes)
+    return [run for run in runs if run]
 
 
 def read_history(reader: Reader, stack: str, unique: str) -> History:
