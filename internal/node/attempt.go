@@ -33,6 +33,8 @@ type Attempt struct {
 	// LateResult, if not nil, receives the result of a write that Submit has returned with an unknown
 	// outcome. It runs in the node's event loop when the write is applied, and must not block.
 	LateResult func(api.Result)
+	// Feeds names the wait queues to which the write will probably add items; see host.Write.
+	Feeds []string
 
 	Request api.Request
 	Result  api.Result

@@ -48,6 +48,7 @@ func (p *pending) add(a *Attempt, e *host.Events) {
 		w.Until = a.deadline
 		w.Wait = a.Wait
 		w.AwaitsResult = a.AwaitsResult
+		w.Feeds = a.Feeds
 	}
 	p.mu.Unlock()
 }

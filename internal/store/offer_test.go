@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// Who waits for items hears of all that are pushed, at whichever end, and of nothing else.
+// An entry offers the items that it has pushed, at whichever end, and that are left at its end.
 func TestWhatIsPushedIsOffered(t *testing.T) {
 	s := statemachine.New(store.New(), statemachine.Options{})
 	pop := native.EncodeCommand(nil, native.Pop{Stack: "a", Count: 1})
@@ -25,7 +25,13 @@ func TestWhatIsPushedIsOffered(t *testing.T) {
 		native.Push{Stack: "b", Values: values("1"), End: keyspace.Bottom},
 		native.Push{Stack: "none", Values: values("1"), MustExist: true},
 		native.Pop{Stack: "a", Count: 2},
-		native.DeleteStack{Stack: "b"},
+		native.Push{Stack: "deleted", Values: values("1")},
+		native.DeleteStack{Stack: "deleted"},
+		native.Push{Stack: "reserved", Values: values("1")},
+		native.Reserve{Stack: "reserved", LeaseMs: 1000},
+		native.Push{Stack: "replaced", Values: values("1")},
+		native.DeleteStack{Stack: "replaced"},
+		native.PutKey{Key: "replaced"},
 	} {
 		requests = append(requests, api.Request{Command: native.EncodeCommand(nil, c)})
 	}
@@ -36,7 +42,10 @@ func TestWhatIsPushedIsOffered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []statemachine.Offer{{Name: "a", Count: 3}, {Name: "b", Count: 1}}
+	want := []statemachine.Offer{
+		{Name: "a", Count: 1}, {Name: "b", Count: 1}, {Name: "deleted"}, {Name: "reserved"},
+		{Name: "replaced", Count: 1}, // a blocked pop must report the wrong type
+	}
 	if !slices.Equal(done.Offers, want) {
 		t.Errorf("offered: %v, not %v", done.Offers, want)
 	}

@@ -61,6 +61,9 @@
 //     unless an entry that it has not seen wakes it at once.
 //  5. A woken request that leaves without taking its item wakes the next request in the queue.
 //
+// A reserve need not wait for the offer of a push that its own node has accepted. It makes an early
+// attempt right behind the push, which saves the job one commit.
+//
 // A write with an idempotency key or in a session is also woken when an entry decides its outcome:
 // another request with the same ID was applied, the ID was fenced, or the session ended. A restored
 // snapshot wakes all sleeping requests, because it does not record what its entries offered.
@@ -76,6 +79,7 @@
 //
 //	host, events                      inputs and effects; drain and shutdown
 //	callers, waiting, queue           clients' requests; the steps of a waiter; the wait queues
+//	early                             the attempt of a reserve right behind its push
 //	writer, applier                   group commit; applying entries and answering queries
 //	snapshots, shipper, catchup       when to take, send and compact behind a snapshot
 //	priority                          which snapshot transfer gives way to which

@@ -160,6 +160,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	h.advanceCalls()
 	h.resumeWoken()
+	h.attemptEarly()
 }
 
 // tick passes ticks to the replica, and then does the host's periodic work.
@@ -285,6 +286,7 @@ func (h *Host) release(before raft.Index) {
 // reportApplied tells the replica, and the requests that wait here, what the applier has done.
 func (h *Host) reportApplied(a *Applied) {
 	h.replica.AppliedEntries(a.Entries)
+	h.takeEarlyResults()
 	h.callers.queues.onApplied(a.Entries)
 	for i := range a.Entries {
 		if config := a.Entries[i].Config; config != nil {

@@ -33,14 +33,24 @@ func DatabaseOf(encoded []byte) int {
 	return database
 }
 
+// queueEscape begins the name of a wait queue in which the number of a database follows.
+const queueEscape = 0
+
 // QueueName returns the name of the wait queue for an object in a database. Objects with the same
 // name in different databases get different queues.
 func QueueName(database int, name string) string {
-	const escape = 0
-	if database == 0 && (name == "" || name[0] != escape) {
+	if database == 0 && (name == "" || name[0] != queueEscape) {
 		return name
 	}
-	return string([]byte{escape, byte(database)}) + name
+	return string([]byte{queueEscape, byte(database)}) + name
+}
+
+// SplitQueueName returns the database and the name from which QueueName has made queue.
+func SplitQueueName(queue string) (database int, name string) {
+	if queue == "" || queue[0] != queueEscape {
+		return 0, queue
+	}
+	return int(queue[1]), queue[2:]
 }
 
 // QueueNames returns the QueueName of each name.

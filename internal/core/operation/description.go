@@ -76,6 +76,9 @@ type Description struct {
 	// WaitGroup returns the api.Wait.Group of a command, such as its consumer group. It may be nil. If
 	// it is set, its result is appended to the names that are passed to Probe.
 	WaitGroup func(command []byte) string
+	// Feeds returns the wait queues (see QueueName) to which a command will probably add items at
+	// once. The result is only a hint for the node; see host.Write. It may be nil.
+	Feeds func(command []byte) []string
 
 	// MinVersion is the lowest cluster version at which the operation may be called, because all
 	// members then support it. It is 0 if every version supports the operation.

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -86,6 +88,18 @@ func (r *Replica) Ready() (Effects, bool) {
 	e := r.out
 	e.Ready, r.out = rd, Effects{}
 	return e, ok || e.any()
+}
+
+// TakeAnswers returns the answers for the tickets that match, ahead of Ready, which then omits them.
+func (r *Replica) TakeAnswers(match func(Ticket) bool) (taken []Answer) {
+	r.out.Answers = slices.DeleteFunc(r.out.Answers, func(a Answer) bool {
+		matches := match(a.Ticket)
+		if matches {
+			taken = append(taken, a)
+		}
+		return matches
+	})
+	return taken
 }
 
 // any says whether there is anything beside the engine's part.

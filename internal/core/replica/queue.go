@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -82,6 +83,14 @@ func (q *unsentQueue) remove(from, to int) {
 	if q.len() == 0 && cap(q.requests) > maxIdleCapacity {
 		*q = unsentQueue{}
 	}
+}
+
+// IsUnsent reports whether the write with the given serial is queued for a batch. It is not if it
+// has been refused, cancelled or sent.
+func (r *Replica) IsUnsent(serial uint64) bool {
+	_, found := slices.BinarySearchFunc(r.origin.unsent.waiters, serial,
+		func(w waiter, serial uint64) int { return cmp.Compare(w.serial, serial) })
+	return found
 }
 
 // refuseUnsent removes the matching requests from the unsent queue, and refuses them with code.

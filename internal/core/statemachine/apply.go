@@ -82,6 +82,9 @@ func (s *State) finishEntry(done *EntryDone) {
 	done.Steps = s.stepsInEntry
 	done.Hash = s.ComparedHash()
 
+	if s.traits.TrimOffers != nil {
+		s.traits.TrimOffers(s.offers)
+	}
 	done.Offers = s.offers
 	done.Resolved = s.resolvedRequests
 	s.offers = nil

@@ -22,6 +22,10 @@ type Traits struct {
 	// if it is not ready, and waits at its node (api.Wait). It is woken by an Offer under one of its
 	// names or, if it has no names, after any entry.
 	MustWait func(command []byte) bool
+	// TrimOffers lowers the counts in the offers of an entry to the items that are left at the end of
+	// that entry. Without it, an item that the same entry has delivered wakes a request on each node,
+	// and each of these requests writes an attempt to the log in vain.
+	TrimOffers func(offers []Offer)
 	// Lists means that the machine accepts an api.CommandList, which is one request with several
 	// commands. Such a machine must understand every command, and must never return a Refusal.
 	Lists bool

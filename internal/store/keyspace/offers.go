@@ -73,3 +73,24 @@ func (e *Editor) AppendOffers(dst []statemachine.Offer, ifFilled bool) []statema
 	e.offers = emptied(e.offers)
 	return dst
 }
+
+// TrimOffers lowers each offer for a stack to the number of items that the stack has now. It may
+// select another database.
+func (e *Editor) TrimOffers(offers []statemachine.Offer) {
+	for i := range offers {
+		offer := &offers[i]
+		if offer.Class != 0 {
+			continue
+		}
+		database, name := operation.SplitQueueName(offer.Name)
+		e.Select(database)
+		items := 0
+		if l, found := e.Stack(name); found {
+			items = int(l.Size())
+		} else if e.Taken(name) {
+			continue // a blocked pop must report the wrong type
+		}
+		offer.Count = min(offer.Count, items)
+		offer.Room = min(offer.Room, items)
+	}
+}
