@@ -31,6 +31,7 @@ type clients struct {
 	freed    []string         // keys that may be used anew
 	slots    []slot           // that are free
 	crowded  *server          // where clients waited last: most others wait there too
+	turn     earlyTurn        // of the node whose loop is running
 
 	// The entry that was committed last when somebody was told that a request never can take effect.
 	promised map[api.RequestID]uint64
@@ -108,6 +109,9 @@ type attempt struct {
 	answered  bool
 	outcome   api.Outcome
 
+	wait  api.Wait // how it waits, if it is a request of the store that may block
+	early earlyRecord
+
 	mayWait, mustWait bool // what it asks about, at the node that was asked
 }
 
@@ -166,7 +170,8 @@ func (c *clients) onTurn(i int, turn uint64) {
 		return
 	}
 	h := c.choose()
-	if op.waits && c.crowded != nil && r.below(4) > 0 {
+	joinsCrowd := op.waits || w.plan.idleWorkers && op.stack == w.plan.stacks
+	if joinsCrowd && c.crowded != nil && r.below(4) > 0 {
 		h = c.crowded
 	}
 	if x.through != nil {
@@ -233,6 +238,9 @@ func (c *clients) begin(i int) {
 			op.stack = p.stacks
 		}
 		c.draw(&op)
+		for op.waits && p.isProducer(i) {
+			c.draw(&op)
+		}
 		c.drawList(&op)
 		if !(r.chance(p.reuse) && c.reuse(&op)) && !(r.chance(p.inSession) && c.inSession(&op, i)) {
 			c.keyed(&op)
@@ -323,6 +331,9 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			s.Wait = c.wait(ticket, &a)
 		} else { // an application never executes a command that is not ready
 			s.Request.Try = w.Options.Application != nil && op.kind == api.MachineCommand
+		}
+		if w.truth.isStoreCommand(&s.Request) {
+			s.Feeds = w.truth.store.Feeds(op.command)
 		}
 		op.open++
 		c.cancelSoon(op, ticket)

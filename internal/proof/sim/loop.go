@@ -43,6 +43,7 @@ func (h *server) loop() {
 	e := &h.events
 	c := &h.world.clients
 	asked := c.hands(h, e)
+	c.beginEarlyTurn(h, e)
 	ticked := e.Ticked
 	skippable := h.takeIdleTick(now, e)
 	e.Calendar = h.calendar()
@@ -67,6 +68,7 @@ func (h *server) loop() {
 	}
 	h.world.check.observe(h)
 	c.handed(h, asked)
+	c.endEarlyTurn(h, ticked)
 	if ticked {
 		h.follows = h.world.check.configAt(raft.Index(h.state.Point().Index))
 	}

@@ -91,6 +91,7 @@ func (c *clients) onAnswer(h *server, ticket replica.Ticket, result *api.Result)
 	w.Digest = mix(w.Digest, uint64(ticket)<<8|uint64(result.Outcome))
 	a.outcome = result.Outcome
 	c.checkAnswer(h, a, op, result)
+	c.checkEarlyAnswer(h, a, result)
 	if result.Outcome != api.Unknown {
 		op.open--
 	}

@@ -100,23 +100,24 @@ type plan struct {
 	trials    bool // of the leader's disk and of the appliers, at the end
 	slowLinks bool // snapshots travel slowly during the faults, and the trials include a slow link
 
-	clients    int
-	thinkMean  int64
-	stacks     int
-	stacksOnly bool // nothing is done to keys and the like
-	groupsOnly bool // see workload.Config
-	limits     bool // likewise
-	jobGroups  bool // likewise
-	valueMax   int
-	keyed      int // chances in millionths: a write carries a key,
-	reads      int // an operation is a read,
-	stale      int // a read may be stale,
-	inSession  int // a write is one of a client session,
-	asks       int // an operation asks what became of another one, or settles it,
-	reuse      int // a write has the key or number of another one,
-	waits      int // a write is about the stack for whose items clients wait,
-	groups     int // clients share so many sessions
-	timeoutMs  []uint64
+	clients     int
+	thinkMean   int64
+	stacks      int
+	stacksOnly  bool // nothing is done to keys and the like
+	groupsOnly  bool // see workload.Config
+	limits      bool // likewise
+	jobGroups   bool // likewise
+	idleWorkers bool // likewise
+	valueMax    int
+	keyed       int // chances in millionths: a write carries a key,
+	reads       int // an operation is a read,
+	stale       int // a read may be stale,
+	inSession   int // a write is one of a client session,
+	asks        int // an operation asks what became of another one, or settles it,
+	reuse       int // a write has the key or number of another one,
+	waits       int // a write is about the stack for whose items clients wait,
+	groups      int // clients share so many sessions
+	timeoutMs   []uint64
 }
 
 // draw makes a seed's plan. nodes 0 draws the size of the cluster too.

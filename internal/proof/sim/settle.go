@@ -17,6 +17,7 @@ func (c *clients) named(h *server, ticket replica.Ticket, serial uint64) {
 	}
 	a := &c.attempts[ticket-1]
 	c.checkStrictStart(h, a)
+	c.checkProposal(h, int(ticket))
 	a.named = api.RequestID{Node: uint64(h.id), Boot: h.identity.Boot, Serial: serial}
 	if c.tickets[a.named] != 0 {
 		h.fail(rightAnswer, "assigns the ID %v to two requests", a.named)

@@ -37,7 +37,8 @@ func newTruth(w *world) truth {
 	s := w.Options.Store(workload.Config{
 		Names: c.names, Stacks: w.plan.stacks, StacksOnly: w.plan.stacksOnly, Quota: w.hasQuota(),
 		GroupsOnly: w.plan.groupsOnly, Limits: w.plan.limits, JobGroups: w.plan.jobGroups,
-		Below: c.random.below, Value: c.value,
+		IdleWorkers: w.plan.idleWorkers,
+		Below:       c.random.below, Value: c.value,
 		Reach: func(m workload.Mark) { w.reach(storeMarks[m]) },
 	})
 	return truth{Log: s.Log(), store: s, world: w}
@@ -152,6 +153,7 @@ func (t *truth) results(h *server, d *statemachine.EntryDone) {
 			d.Index,
 			d.Batches, own)
 	}
+	t.checkOffers(h, d)
 }
 
 // compare checks a replica's whole content against the log.

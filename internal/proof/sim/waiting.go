@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
+	"github.com/drystone-store/drystone/internal/proof/workload"
 )
 
 // noOfferLost: as far as a node has applied the log, nobody sleeps there whose answer is known, nor
@@ -26,6 +27,8 @@ func (c *clients) wait(ticket replica.Ticket, a *attempt) *api.Wait {
 	}
 	wait := new(w.truth.store.Awaited(c.ops[a.op].command))
 	wait.AtMostMs, wait.TimeoutMs, a.pausable = atMost, timeout, wait.Pausable
+	wait.EndIfCutOff = wait.Pausable && ticket%2 == 0
+	a.wait = *wait
 	// It may look, recall, try, review and ask at its end.
 	a.waits, a.class, a.group, a.timeoutMs = true, wait.Class, wait.Group, atMost+8*wait.TimeoutMs
 	// A client is tired by its own clock. By that of a slow node which stands still it would wait for
@@ -91,13 +94,16 @@ func (c *clients) checkLook(h *server, client replica.Ticket, q *replica.Query, 
 // checkQueues checks that no offer is lost, by what the log says is there.
 func (c *clients) checkQueues(h *server) {
 	w, at := c.world, h.seen.reported
-	var waiting, awake [3]uint64       // of class 0, of the other classes, and in groups
+	// The counts are of class 0, of the other classes, in groups, and on the stack without items.
+	var waiting, awake [4]uint64
 	var reserves, awakeReserves uint64 // among those of class 0
 	overtakes := false                 // a pop was woken behind a reserve that sleeps
 	h.node.Queued(func(t replica.Ticket, id api.RequestID, sleeps bool) {
 		of := min(c.attempts[t-1].class, 1)
 		if a := &c.attempts[t-1]; a.group != "" {
 			of = 2
+		} else if slices.Equal(a.wait.Names, []string{workload.EmptyStack}) {
+			of = 3
 		} else if a.pausable {
 			if reserves++; !sleeps {
 				awakeReserves++

@@ -77,6 +77,9 @@ func newWorld(o Options) *world {
 	if hasJobGroups(o.Seed) && o.Application == nil {
 		p.addJobGroups()
 	}
+	if hasIdleWorkers(o.Seed) && o.Application == nil {
+		p.addIdleWorkers()
+	}
 	return newPlannedWorld(o, p, chance)
 }
 

@@ -28,6 +28,10 @@ type Store interface {
 	Encode(verb, stack string, values []string) []byte
 	// Awaited returns the api.Wait of a blocking command, with no times set.
 	Awaited(command []byte) api.Wait
+	// Feeds returns the host.Write.Feeds of a command.
+	Feeds(command []byte) []string
+	// IsTransaction reports whether a command is a transaction of the HTTP API.
+	IsTransaction(command []byte) bool
 
 	// Answer returns the model's reply to a query after an entry.
 	Answer(index uint64, query []byte) []byte
@@ -58,6 +62,10 @@ type Store interface {
 	Format(reply []byte) string
 }
 
+// EmptyStack is the name of a stack that never has an item. Reserves may wait on it, alone or
+// together with the awaited stack.
+const EmptyStack = "empty"
+
 // Supply describes what is available to blocked requests.
 type Supply struct {
 	Items      uint64 // the items in the stack
@@ -79,6 +87,8 @@ type Config struct {
 	GroupsOnly bool // Redis clients use only consumer groups, if the cluster version has them
 	Limits     bool // clients limit the leases and the rates of stacks
 	JobGroups  bool // clients put most jobs into a job group
+	// IdleWorkers means that most clients are workers that wait for a job on the awaited stack.
+	IdleWorkers bool
 
 	Below func(n int) int // draws from [0, n)
 	Value func() []byte   // draws a value that is unique in the run

@@ -31,11 +31,16 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 	name, queue := s.Names[stack], stack == s.Stacks
 	small := s.Model.Stack(s.log.Index, name).Size() < 20
 	isLimited := s.limitOf(s.log.Index, name).IsSet()
+	workerShares := s.idleWorkerShares(stack)
 	var all []*execution.Operation
 	for _, o := range s.operations {
 		share, known := shares[o.Name]
 		if withGroups, differs := jobGroupShares[o.Name]; differs && s.usesJobGroups() {
 			share = withGroups
+			known = true
+		}
+		if ofWorkers, differs := workerShares[o.Name]; differs {
+			share = ofWorkers
 			known = true
 		}
 		switch {
@@ -61,6 +66,9 @@ func (s *Store) drawNative(stack int, read bool) workload.Request {
 	o := pick(s, all...)
 	if o.Name == "limit" && s.Below(4) == 0 {
 		return workload.Request{Encoded: s.drawLimitTxn(name)}
+	}
+	if o.Name == "txn" && queue && s.IdleWorkers {
+		return workload.Request{Encoded: s.drawPushTxn(name)}
 	}
 	return workload.Request{Encoded: s.encode(o, name), Waits: queue && o.MayWait() && s.Below(10) > 0}
 }
@@ -103,7 +111,11 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				*v = operation.Time(s.log.Context().Now + pick(s, uint64(1), 500, 5000))
 			}
 		case *[]string:
-			*v = pick(s, []string{name}, []string{"empty", name}, []string{name, "empty", name})
+			const empty = workload.EmptyStack
+			*v = pick(s, []string{name}, []string{empty, name}, []string{name, empty, name})
+			if s.IdleWorkers && s.Below(6) == 0 {
+				*v = []string{empty}
+			}
 			if name != s.Names[len(s.Names)-1] { // only if clients do not wait on this stack
 				*v = append(*v, s.Names[0])
 			}
@@ -152,6 +164,9 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 	case o.Read:
 		return 0
 	case field == "lease_ms":
+		if s.IdleWorkers { // so that few items return to the stack
+			return pick(s, uint64(500), 60_000, 60_000, 60_000)
+		}
 		return pick(s, uint64(10), 500, 5000)
 	case field == "job":
 		return s.drawJob(name)
