@@ -40,7 +40,9 @@ func (h *Host) attemptEarly() {
 // attempt without a leader could wait until its client has left, and the job would then stay
 // reserved until its lease expires.
 func (h *Host) isOnItsWay(serial uint64) bool {
-	return h.replica.IsUnsent(serial) && h.replica.LeaderServes()
+	// LeaderServes does not reflect the messages of this turn yet, but Status does.
+	hasLeader := h.replica.LeaderServes() && h.replica.Status().Leader != 0
+	return hasLeader && h.replica.IsUnsent(serial)
 }
 
 // nextReserve returns the request that may make an early attempt for an item in the named queue, or
