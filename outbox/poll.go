@@ -30,6 +30,7 @@ type poller struct {
 
 	commitWait time.Duration // the first wait after an insert
 	backoff    time.Duration // the last wait since an insert, or 0 if the poller expects no row
+	polledAt   time.Time     // when the last poll began
 }
 
 // pollers has the pollers of this process.
@@ -79,7 +80,8 @@ func (p *poller) wait(ctx context.Context, moved int) {
 		p.backoff = 0
 	case moved == 0 && wasExpected && 2*p.backoff < pollInterval:
 		p.backoff *= 2
-		sleep(ctx, p.backoff)
+		// A timer can take a millisecond, however short it is. The poll itself often took long enough.
+		sleep(ctx, p.backoff-time.Since(p.polledAt))
 	default:
 		p.backoff = 0
 		p.waitForInsert(ctx)
@@ -91,6 +93,7 @@ func (p *poller) wait(ctx context.Context, moved int) {
 		p.backoff = max(p.backoff, p.commitWait)
 	default:
 	}
+	p.polledAt = time.Now()
 }
 
 // adjustCommitWait adapts commitWait after a poll has found an expected row. If that was the first

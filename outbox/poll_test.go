@@ -167,3 +167,19 @@ func TestPollerExpectsTheRowOfAnInsertDuringAPoll(t *testing.T) {
 		}
 	})
 }
+
+// The time of a poll that has found nothing counts towards the wait for the next poll.
+func TestPollerDoesNotWaitAfterASlowPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPoller(defaultName)
+		defer p.close()
+		reportInsert(defaultName)
+		p.wait(t.Context(), 0)
+		time.Sleep(2 * minCommitWait) // the poll
+		began := time.Now()
+		p.wait(t.Context(), 0)
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("the poller has waited for %v", waited)
+		}
+	})
+}
