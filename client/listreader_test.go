@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 type listedNode struct {
 	keys       int
 	valueBytes int
+	idleConns  int // the client's transport keeps so many; 0 means as many as the default pool
 	// intercept may answer a request in the node's place. reads counts the reads that are under way.
 	intercept func(w http.ResponseWriter, r *http.Request, reads int) bool
 
@@ -88,7 +90,9 @@ func (n *listedNode) list(
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		o.List = true
-		for e, err := range newClient(t, DefaultTimeout, newNode(t, n.serve).URL).Watch(ctx, o) {
+		c := newClient(t, DefaultTimeout, newNode(t, n.serve).URL)
+		c.http.Transport.(*http.Transport).MaxIdleConnsPerHost = cmp.Or(n.idleConns, maxIdleConns)
+		for e, err := range c.Watch(ctx, o) {
 			if err != nil || e.Type == EventListed {
 				failure = err
 				return
@@ -106,6 +110,34 @@ func (n *listedNode) list(
 }
 
 func visitAll(string, func()) bool { return true }
+
+// Each read beyond the idle connections of a program's own transport would open a connection.
+func TestWatchListStaysWithinIdleConnections(t *testing.T) {
+	n := listedNode{keys: 100, idleConns: 3}
+	if keys, err := n.list(t, WatchOptions{}, visitAll); len(keys) != 100 || n.maxReads != 3 {
+		t.Errorf("%d keys took up to %d reads at a time: %v", len(keys), n.maxReads, err)
+	}
+	type wrapper struct{ http.RoundTripper }
+	for name, c := range map[string]struct {
+		transport http.RoundTripper
+		want      int
+	}{
+		"the client's pool": {nil, maxIdleConns},
+		"the default":       {http.DefaultTransport, 2},
+		"a total limit":     {&http.Transport{MaxIdleConnsPerHost: 50, MaxIdleConns: 10}, 10},
+		"a wrapper":         {wrapper{http.DefaultTransport}, 2},
+	} {
+		o := Options{Endpoints: []string{"127.0.0.1:1"}, HTTP: &http.Client{Transport: c.transport}}
+		client, err := New(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := client.idleConnsPerNode(); got != c.want {
+			t.Errorf("%s keeps %d connections, not %d", name, got, c.want)
+		}
+		client.Close()
+	}
+}
 
 func TestWatchListBatches(t *testing.T) {
 	for name, c := range map[string]struct{ keys, valueBytes, maxReads, roundTrips int }{

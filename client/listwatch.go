@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -184,8 +186,23 @@ func (r *listReader) readBatch(ctx context.Context, keys []string, minIndex uint
 		}
 		largest = max(largest, len(state.event.Value))
 	}
-	r.batchSize = max(1, min(2*r.batchSize, listBatchKeys, listBatchBytes/largest))
+	// A connection that the transport does not keep would be opened again for each batch.
+	limit := min(listBatchKeys, w.client.idleConnsPerNode(), listBatchBytes/largest)
+	r.batchSize = max(1, min(2*r.batchSize, limit))
 	return states, nil
+}
+
+// idleConnsPerNode returns how many idle connections to one node the client's transport keeps. For
+// a transport of another type, it assumes the default of net/http.
+func (c *Client) idleConnsPerNode() int {
+	switch t := c.http.Transport.(type) {
+	case *transport:
+		return maxIdleConns
+	case *http.Transport:
+		perHost := cmp.Or(t.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost)
+		return min(perHost, cmp.Or(t.MaxIdleConns, perHost))
+	}
+	return http.DefaultMaxIdleConnsPerHost
 }
 
 // readState returns the state of a key as of the log index minIndex or later.
