@@ -36,6 +36,9 @@ const (
 	// maxMarkerWrites is how many transactions of markers are sent at a time. With the longest names,
 	// they have about as many bytes as one request of EnqueueMany.
 	maxMarkerWrites = 16
+	// markerBatchShare divides Options.Timeout into the time that such a batch should take. On a
+	// narrow link, a wider batch would time out as a whole.
+	markerBatchShare = 10
 )
 
 // fanIn is the head of a fan-in.
@@ -182,12 +185,15 @@ func (c *Client) createFanIn(ctx context.Context, f *fanIn, parts []string) (Enq
 		chunks = chunks[:last]
 	}
 	// The first transaction goes alone, so that a duplicate or a refusal costs only one.
-	for count := 1; len(chunks) > 0; count = maxMarkerWrites {
+	for count := 1; len(chunks) > 0; {
 		batch := chunks[:min(len(chunks), count)]
 		chunks = chunks[len(batch):]
 		results := make([]Enqueued, len(batch))
 		errs := make([]error, len(batch))
+		began := time.Now()
 		inParallel(len(batch), func(i int) { results[i], errs[i] = c.writeMarkers(ctx, f, batch[i]) })
+		each := max(time.Since(began)/time.Duration(len(batch)), 1)
+		count = int(max(1, min(c.timeout/markerBatchShare/each, maxMarkerWrites)))
 		for i, result := range results {
 			if result.Duplicate || errs[i] != nil {
 				return result, errs[i]

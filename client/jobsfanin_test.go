@@ -96,6 +96,18 @@ func TestFanInWritesMarkersTogether(t *testing.T) {
 	}
 }
 
+func TestFanInOnANarrowLink(t *testing.T) {
+	withPipeRig(t, func(r *pipeRig) {
+		isTxn := func(path string, _ []byte) bool { return path == "/v1/txn" }
+		link := zoneLink{selects: isTxn, transferTime: 800 * time.Millisecond}
+		link.connect(r)
+		r.when(r.queue("sum"), "all", pipeNames(17*128+1)...)
+		if link.requests != 18 || link.roundTrips != 18 {
+			r.Errorf("%d requests took %d round trips", link.requests, link.roundTrips)
+		}
+	})
+}
+
 // The head must not be written if one of the concurrent transactions fails.
 func TestFanInNeedsAllMarkers(t *testing.T) {
 	withPipeRig(t, func(r *pipeRig) {

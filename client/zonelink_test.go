@@ -15,6 +15,9 @@ type zoneLink struct {
 	http.RoundTripper
 	selects func(path string, body []byte) bool
 	hangs   func(path string) bool // reports whether a selected request gets no reply; may be nil
+	// transferTime, if set, makes the link narrow: each selected request has it to itself for so long.
+	transferTime time.Duration
+	freeAt       time.Time
 
 	mu                         sync.Mutex
 	open, requests, roundTrips int
@@ -37,7 +40,7 @@ func (l *zoneLink) RoundTrip(q *http.Request) (*http.Response, error) {
 		return l.RoundTripper.RoundTrip(q)
 	}
 	l.count(1)
-	time.Sleep(time.Millisecond)
+	time.Sleep(time.Millisecond + l.reserve())
 	l.count(-1)
 	if l.hangs != nil && l.hangs(q.URL.Path) {
 		<-q.Context().Done()
@@ -54,4 +57,13 @@ func (l *zoneLink) count(change int) {
 	}
 	l.open += change
 	l.requests += max(change, 0)
+}
+
+// reserve returns how long a request waits until the link has transferred it.
+func (l *zoneLink) reserve() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wait := max(time.Until(l.freeAt), 0) + l.transferTime
+	l.freeAt = time.Now().Add(wait)
+	return wait
 }

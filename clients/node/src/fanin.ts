@@ -7,6 +7,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { checkName, cutText, show } from "./arguments.ts";
 import { chunk } from "./background/batches.ts";
 import { type Call, readIfExists } from "./calls.ts";
+import { performance } from "./clock.ts";
 import { type Cluster, pathOf, type Persistence } from "./cluster.ts";
 import { invalid, RefusedError } from "./errors.ts";
 import { parseObject } from "./failure.ts";
@@ -16,6 +17,8 @@ import { maxNameBytes, maxSteps, putStep, type Step } from "./transaction.ts";
 const maxParts = 100_000;
 /** With the longest names, this many transactions are about as large as one of `enqueueMany`. */
 const maxMarkerWrites = 16;
+/** On a narrow link, a batch of them that takes much longer than this would time out as a whole. */
+const markerBatchMs = 1000;
 const idDigits = 16;
 const alarmSuffixDigits = 8;
 
@@ -176,15 +179,23 @@ export async function createFanIn(
   const hasSpace = (chunks.at(-1)?.length ?? 0) + rest.length <= maxSteps;
   const lastParts = hasSpace ? chunks.pop() : undefined;
   // The first transaction goes alone, so that a duplicate or a refusal costs only one.
-  for (const batch of [chunks.slice(0, 1), ...chunk(chunks.slice(1), maxMarkerWrites)]) {
-    const writes = batch.map((someParts) => write(someParts));
+  let size = 1;
+  while (chunks.length > 0) {
+    const beganMs = performance.now();
+    const writes = chunks.splice(0, size).map((someParts) => write(someParts));
     await Promise.allSettled(writes); // no request outlives the call
+    size = nextBatchSize(writes.length, performance.now() - beganMs);
     const results = await Promise.all(writes);
     if (results.includes(false)) {
       return false;
     }
   }
   return write(lastParts ?? [], rest);
+}
+
+/** Returns how many transactions of markers to send at a time, if `size` have taken `tookMs`. */
+export function nextBatchSize(size: number, tookMs: number): number {
+  return Math.max(1, Math.min(Math.floor((size * markerBatchMs) / tookMs), maxMarkerWrites));
 }
 
 /** Beside a dead letter with the job's name, the alarm would be a duplicate, so it gets another. */

@@ -11,6 +11,7 @@ import {
   UnknownOutcomeError,
 } from "drystone";
 
+import { nextBatchSize } from "../src/fanin.ts";
 import { empty, startNode } from "./support/node.ts";
 import { outage, startProxy } from "./support/proxy.ts";
 import { concurrently, rejection, setUp, until } from "./support/rig.ts";
@@ -287,17 +288,31 @@ suite("enqueueWhen", concurrently, () => {
   const parts = range(17 * 128 + 1).map(String);
   const options = { unique: "all", keepMs: hourMs };
 
-  test("writes 16 transactions of markers at a time", async (t) => {
+  test("writes several transactions of markers at a time", async (t) => {
     const { queue, proxy } = await setUp(t, node);
-    const countWrites = (): number => new Set(proxy.seen("put").map(({ key }) => key)).size;
+    let open = 0;
+    let maxOpen = 0;
     proxy.fault = async (exchange) => {
-      await until("all writes are under way", () => countWrites() <= 1 || countWrites() === 17);
+      open++;
+      maxOpen = Math.max(maxOpen, open);
       await exchange.pass();
+      open--;
     };
-    assert.equal((await queue.enqueueWhen(parts, 1, options)).duplicate, false);
-    proxy.fault = undefined;
-    assert.equal((await queue.history("all"))?.missing.length, parts.length);
-    assert.equal((await queue.enqueueWhen(parts, 1, options)).duplicate, true);
+    // On a busy machine, a call may find the link too slow for a wider batch.
+    for (let call = 0; call < 20 && maxOpen < 2; call++) {
+      const named = { ...options, unique: `all${call}` };
+      assert.equal((await queue.enqueueWhen(parts, 1, named)).duplicate, false);
+      assert.equal((await queue.history(named.unique))?.missing.length, parts.length);
+      assert.equal((await queue.enqueueWhen(parts, 1, named)).duplicate, true);
+    }
+    assert.ok(maxOpen >= 2);
+  });
+
+  test("fits a batch of them into a second", () => {
+    assert.equal(nextBatchSize(1, 0), 16);
+    assert.equal(nextBatchSize(1, 400), 2);
+    assert.equal(nextBatchSize(16, 4000), 4);
+    assert.equal(nextBatchSize(1, 5000), 1);
   });
 
   test("adds no job if one of those transactions fails", async (t) => {

@@ -6,7 +6,7 @@ from datetime import timedelta
 from unittest import mock
 
 import drystone
-from drystone import _history
+from drystone import _history, _parallel
 from drystone._parallel import map_in_parallel
 from scripted import WAIT_SECONDS, TestCase, problem
 
@@ -28,6 +28,9 @@ class ParallelTest(TestCase):
     def setUp(self):
         super().setUp()
         self.node.socket.listen(64)
+        patch = mock.patch.object(_parallel, "BATCH_SECONDS", 3600)  # The machine may be busy.
+        patch.start()
+        self.addCleanup(patch.stop)
         self.node.defaults["describe"] = problem(404, "no_such_job")
         self.node.defaults["txn"] = SUCCEEDED
 
@@ -66,6 +69,12 @@ class ParallelTest(TestCase):
         reader = mock.Mock(get=get, list_suffixes=lambda _: {str(n): n for n in range(17)})
         runs = _history.read_runs(reader, "mails", "name")
         self.assertEqual([run.delivery for run in runs], list(range(17)))
+
+    def test_slow_requests_go_one_at_a_time(self):
+        with mock.patch.object(_parallel, "start", wraps=_parallel.start) as start:
+            with mock.patch.object(_parallel, "BATCH_SECONDS", 0):
+                started = [start.call_count for _ in map_in_parallel(str, range(4))]
+        self.assertEqual(started, [0, 1, 2, 3])
 
     def test_works_without_threads(self):
         with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError):
