@@ -397,8 +397,9 @@ func (c *clients) settle(i int, outcome api.Outcome) {
 	case outcome == api.Applied:
 		op.outcome = outcome
 		c.end(i)
-	case refused && op.code == api.CodeOverload && c.world.phase == phaseSettle && !op.read:
-		// Another probe may have used up the steps of their entry. This one must still get through.
+	case refused && op.code == api.CodeOverload && c.world.phase == phaseSettle:
+		// Another probe may have used up the steps of their entry, or the memory of their node. This
+		// one must still get through.
 		c.plan(i, c.random.between(20*ms, 200*ms))
 	case op.read, x.scripted, !refused && !op.identified(),
 		refused && slices.Contains(hopeless, op.code),
