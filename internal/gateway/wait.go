@@ -152,6 +152,9 @@ func (c *Call) waitOptionsForNames(until time.Time) *api.Wait {
 	if c.Operation.WaitGroup != nil {
 		w.Group = c.Operation.WaitGroup(c.Encoded)
 	}
+	if c.Operation.MayAttemptEarly != nil {
+		w.Early = c.Operation.MayAttemptEarly(c.Encoded)
+	}
 	return w
 }
 

@@ -37,3 +37,15 @@ func TestFeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReserveThatRedeliversAttemptsEarly(t *testing.T) {
+	for limit, want := range map[uint64]bool{0: true, 1: false, 2: true} {
+		reserve := native.Reserve{MaxDeliveries: limit}
+		for _, c := range []native.Command{reserve, native.ReserveMany{Each: reserve}} {
+			command := native.EncodeCommand(nil, c)
+			if got := store.WriteOf(command).MayAttemptEarly(command); got != want {
+				t.Errorf("a %T with a limit of %d deliveries may attempt early: %t", c, limit, got)
+			}
+		}
+	}
+}

@@ -25,6 +25,11 @@ type Wait struct {
 	// as a stack, is paused. If the object limits its deliveries, new items wake the request only if
 	// that limit allows another delivery.
 	Pausable bool
+	// Early lets the write enter the log right behind a write of the same node that feeds it, instead
+	// of after that write is applied. Such an attempt can last as long as a stall of the cluster, and
+	// its client may leave meanwhile. So set Early only if an item that nobody receives is delivered
+	// again.
+	Early bool
 
 	// AtMostMs is how long the request may wait. After that it is refused with CodeMustWait. The
 	// exception, unless Strict is set, is a write with an idempotency key or in a session: it is

@@ -46,17 +46,14 @@ func (h *Host) isOnItsWay(serial uint64) bool {
 }
 
 // nextReserve returns the request that may make an early attempt for an item in the named queue, or
-// nil. That request is a sleeping reserve, and is the first request in each of its queues.
-//
-// A pop makes no early attempt. It has no lease, so its item is lost if its client leaves during
-// the attempt, and an early attempt can last as long as a stall of the cluster.
+// nil. That request sleeps, has api.Wait.Early, and is the first request in each of its queues.
 func (qs *waitQueues) nextReserve(name string) *waiter {
 	fed := qs.byKey[queueKey{name: name}]
 	if fed == nil || fed.paused || fed.limited {
 		return nil
 	}
 	w := fed.waiters[0]
-	if w.step != sleeping || !w.Wait.Pausable {
+	if w.step != sleeping || !w.Wait.Early {
 		return nil
 	}
 	for _, q := range w.queues {

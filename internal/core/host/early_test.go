@@ -10,7 +10,7 @@ import (
 // reserve starts a write that waits in the named queues as a worker's reserve does.
 func (a *alone) reserve(queues ...string) replica.Ticket {
 	return a.submit(api.Request{Command: []byte("take")},
-		&api.Wait{Names: queues, Pausable: true, AtMostMs: 60_000, TimeoutMs: 1000})
+		&api.Wait{Names: queues, Early: true, AtMostMs: 60_000, TimeoutMs: 1000})
 }
 
 // queueFeeder adds a write with the hint that it feeds the shelf to the events of the next turn.
@@ -40,6 +40,9 @@ func TestEarlyAttemptSharesTheEntryOfItsPush(t *testing.T) {
 		t.Errorf("the push and the reserve took %d entries", entries)
 	}
 	a.wants(worker, "x")
+	if left := len(a.host.callers.feeders); left > 0 {
+		t.Errorf("the host keeps %d writes of an earlier turn", left)
+	}
 }
 
 func TestEarlyAttemptIsOnlyForAFirstReserve(t *testing.T) {

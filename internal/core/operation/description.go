@@ -76,6 +76,8 @@ type Description struct {
 	// WaitGroup returns the api.Wait.Group of a command, such as its consumer group. It may be nil. If
 	// it is set, its result is appended to the names that are passed to Probe.
 	WaitGroup func(command []byte) string
+	// MayAttemptEarly returns the api.Wait.Early of a command. It may be nil.
+	MayAttemptEarly func(command []byte) bool
 	// Feeds returns the wait queues (see QueueName) to which a command will probably add items at
 	// once. The result is only a hint for the node; see host.Write. It may be nil.
 	Feeds func(command []byte) []string

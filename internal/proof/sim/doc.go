@@ -115,11 +115,11 @@
 //     On a limited stack, pops and reserves count apart: a pop is awake for each item, and a
 //     reserve for each item that has a free lease. Under a rate one reserve is enough, while there
 //     is a token, because its delivery refills the bucket and wakes the next ones.
-//   - Early Reserve: only a reserve that is first in all its queues makes an attempt right behind a
-//     push, and only if the node has a leader, has accepted the push, and has not found the stack
-//     paused or limited. If the attempt takes nothing, the reserve keeps its place and goes on
-//     waiting. The attempt does not hold it at a node that is cut off. An entry offers no item that
-//     it has delivered itself.
+//   - Early Reserve: only a reserve that allows a second delivery, and is first in all its queues,
+//     makes an attempt right behind a push. Its node must have a leader, must have accepted the
+//     push, and must not have found the stack paused or limited. If the attempt takes nothing, the
+//     reserve keeps its place and goes on waiting. The attempt does not hold it at a node that is
+//     cut off. An entry offers no item that it has delivered itself.
 //   - Concurrency Limit: no reserve raises the open leases of a stack above its limit.
 //   - Rate Limit: since a stack's rate was last changed, no half-open period of log time has more
 //     deliveries than the rate. The check counts deliveries, and ignores the token bucket.

@@ -171,8 +171,8 @@ func (c *clients) checkProposal(h *server, ticket int) {
 	a.early.startedAt = h.clock()
 	op := &c.ops[a.op]
 	switch {
-	case !a.pausable:
-		h.fail(earlyReserve, "makes an early attempt for the %v, which is not a reserve", op)
+	case !c.world.truth.store.Redelivers(op.command):
+		h.fail(earlyReserve, "makes an early attempt for the %v, whose item would not return", op)
 	case a.early.isHeld:
 		h.fail(earlyReserve, "makes an early attempt for the %v on a paused or limited stack", op)
 	case status.Leader == 0:

@@ -30,6 +30,9 @@ type Store interface {
 	Awaited(command []byte) api.Wait
 	// Feeds returns the host.Write.Feeds of a command.
 	Feeds(command []byte) []string
+	// Redelivers reports whether a command is a reserve whose new job is delivered again if its lease
+	// expires.
+	Redelivers(command []byte) bool
 	// IsTransaction reports whether a command is a transaction of the HTTP API.
 	IsTransaction(command []byte) bool
 

@@ -7,6 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
 
+// This file tells a node which writes and reserves may share a log entry (host/early.go).
+
 // pushFeeds is the operation.Description.Feeds of a push. It assumes that no unique name is taken.
 func pushFeeds(command []byte) []string { return appendFedQueue(nil, command) }
 
@@ -34,4 +36,17 @@ func appendFedQueue(queues []string, push []byte) []string {
 		return queues
 	}
 	return append(queues, operation.QueueName(0, c.Stack))
+}
+
+// reserveRedelivers is the operation.Description.MayAttemptEarly of a reserve. With a limit of one
+// delivery, a new job whose client has left would become a dead letter without having run.
+func reserveRedelivers(command []byte) bool {
+	var c Reserve
+	return codec.Decode(command[1:], &c) == nil && c.MaxDeliveries != 1
+}
+
+// reserveManyRedelivers is like reserveRedelivers, for a ReserveMany.
+func reserveManyRedelivers(command []byte) bool {
+	var c ReserveMany
+	return codec.Decode(command[1:], &c) == nil && c.Each.MaxDeliveries != 1
 }

@@ -51,3 +51,14 @@ func (*Store) Feeds(command []byte) []string {
 func (*Store) IsTransaction(command []byte) bool {
 	return store.WriteOf(command) == native.Operations.Of(native.Txn{})
 }
+
+func (*Store) Redelivers(command []byte) bool {
+	decoded, _ := native.DecodeCommand(command)
+	switch c := decoded.(type) {
+	case native.Reserve:
+		return c.MaxDeliveries != 1
+	case native.ReserveMany:
+		return c.Each.MaxDeliveries != 1
+	}
+	return false
+}

@@ -168,6 +168,8 @@ func (s *Store) number(o *execution.Operation, field, name string) uint64 {
 			return pick(s, uint64(500), 60_000, 60_000, 60_000)
 		}
 		return pick(s, uint64(10), 500, 5000)
+	case field == "max_deliveries" && s.IdleWorkers: // so that most reserves may attempt early
+		return pick(s, uint64(0), 0, 0, 1, 2, 3)
 	case field == "job":
 		return s.drawJob(name)
 	case field == "id":

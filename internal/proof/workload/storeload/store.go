@@ -85,15 +85,20 @@ func (*Store) Encode(verb, stack string, values []string) []byte {
 }
 
 func (*Store) Awaited(command []byte) api.Wait {
-	switch o := store.WriteOf(command); {
-	case o == nil || !o.MayWait():
+	o := store.WriteOf(command)
+	if o == nil || !o.MayWait() {
 		return api.Wait{}
-	case o.WaitGroup != nil:
+	}
+	if o.WaitGroup != nil {
 		return api.Wait{Names: o.Names(command), Class: o.WaitClass, Group: o.WaitGroup(command)}
-	case o.Awaited != nil:
-		return api.Wait{Names: o.Awaited(command), Class: o.WaitClass, Pausable: o.Pausable}
-	default:
-		return api.Wait{Names: o.Names(command), Class: o.WaitClass, Pausable: o.Pausable}
+	}
+	names := o.Names
+	if o.Awaited != nil {
+		names = o.Awaited
+	}
+	return api.Wait{
+		Names: names(command), Class: o.WaitClass, Pausable: o.Pausable,
+		Early: o.MayAttemptEarly != nil && o.MayAttemptEarly(command),
 	}
 }
 
