@@ -85,15 +85,11 @@ func (t *table) claimNext(ctx context.Context, previous string) (claim, error) {
 }
 
 // claim executes claimRows, and updates t.sizeClass. If the table has outgrown the previous size
-// class, it executes the statement again, to get a plan for the new size. It also retries after a
-// serialization failure.
+// class, it executes the statement again, to get a plan for the new size.
 func (t *table) claim(ctx context.Context, previous string, scope claimScope) (claim, error) {
 	for {
 		maxBytes := int64(1)<<(2*t.sizeClass.Load()) - 1
 		c, bytes, err := t.claimIfSmall(ctx, previous, scope, maxBytes)
-		if sqlState(err) == serializationFailure {
-			continue
-		}
 		if err != nil {
 			return claim{}, err
 		}

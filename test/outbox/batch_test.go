@@ -29,7 +29,6 @@ func TestInterruptedBatch(t *testing.T) {
 	for name, test := range map[string]func(fixture){
 		"HalfConfirmed": testHalfConfirmed, "LeaseEnds": testLeaseEnds, "LockedRow": testLockedRow,
 		"SerializationFailure": testSerializationFailure,
-		"ClaimConflict":        testClaimConflict,
 		"FailedCommit":         testFailedCommit,
 		"FailedLaterRead":      func(f fixture) { testFailedLaterRead(f, server.url) },
 	} {
@@ -117,20 +116,6 @@ func testSerializationFailure(f fixture) {
 		END $$;
 		CREATE TRIGGER conflict BEFORE DELETE ON outbox FOR EACH ROW EXECUTE FUNCTION conflict()`)
 	defer f.exec(`DROP FUNCTION conflict CASCADE; DROP SEQUENCE deletes`)
-	f.add("mails", "job")
-	f.move(1, nil)
-	f.expectRows("true", 0)
-}
-
-// testClaimConflict fails the first three claims in the same way.
-func testClaimConflict(f fixture) {
-	f.exec(`CREATE SEQUENCE claims;
-		CREATE FUNCTION conflict() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-			IF nextval('claims') <= 3 THEN RAISE serialization_failure; END IF;
-			RETURN NEW;
-		END $$;
-		CREATE TRIGGER conflict BEFORE UPDATE ON outbox FOR EACH ROW EXECUTE FUNCTION conflict()`)
-	defer f.exec(`DROP FUNCTION conflict CASCADE; DROP SEQUENCE claims`)
 	f.add("mails", "job")
 	f.move(1, nil)
 	f.expectRows("true", 0)
