@@ -253,7 +253,10 @@ func (c *clients) waiting(h *server, id api.RequestID) (must, may bool) {
 		if a.node != h.index || a.boot != h.boot || !a.taken || !names(id) && !names(alias) {
 			continue
 		}
-		must = must || !a.answered && names(id)
+		// If the node has refused an early attempt, its request waits on without the attempt's ID.
+		isVoidID := a.early.isEarly && !h.node.IsEarlyAttempt(replica.Ticket(i+1)) &&
+			id != a.identity.RequestID()
+		must = must || !a.answered && names(id) && !isVoidID
 		// A fence of the assigned ID can precede the request, which then still waits under its key.
 		status := c.world.truth.Fate(a.named, told).State
 		out := status != api.FateAbsent && status != api.FateFenced
