@@ -33,8 +33,9 @@ type Attempt struct {
 	// LateResult, if not nil, receives the result of a write that Submit has returned with an unknown
 	// outcome. It runs in the node's event loop when the write is applied, and must not block.
 	LateResult func(api.Result)
-	// Feeds names the wait queues to which the write will probably add items; see host.Write.
-	Feeds []string
+	// Feeds returns the wait queues to which the write will probably add items; see host.Write. It
+	// runs in the node's event loop, and may be nil.
+	Feeds func(command []byte) []string
 
 	Request api.Request
 	Result  api.Result

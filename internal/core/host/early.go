@@ -15,7 +15,7 @@ import (
 // feeder is a write of this loop turn that may add items to wait queues.
 type feeder struct {
 	serial uint64   // the number that the replica has given to the write
-	feeds  []string // see Write.Feeds
+	feeds  []string // the result of Write.Feeds
 }
 
 // attemptEarly starts an early attempt in each wait queue that a write of this loop turn feeds. It

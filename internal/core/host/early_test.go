@@ -16,8 +16,9 @@ func (a *alone) reserve(queues ...string) replica.Ticket {
 // queueFeeder adds a write with the hint that it feeds the shelf to the events of the next turn.
 func (a *alone) queueFeeder(r api.Request) replica.Ticket {
 	a.last++
+	feeds := func([]byte) []string { return []string{"shelf"} }
 	a.events.Writes = append(a.events.Writes,
-		Write{Ticket: a.last, Request: r, Until: a.now + 1000, Feeds: []string{"shelf"}})
+		Write{Ticket: a.last, Request: r, Until: a.now + 1000, Feeds: feeds})
 	return a.last
 }
 

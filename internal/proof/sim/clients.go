@@ -333,7 +333,7 @@ func (c *clients) attempt(i int, h *server, timeoutMs uint64) {
 			s.Request.Try = w.Options.Application != nil && op.kind == api.MachineCommand
 		}
 		if w.truth.isStoreCommand(&s.Request) {
-			s.Feeds = w.truth.store.Feeds(op.command)
+			s.Feeds = w.truth.store.Feeds
 		}
 		op.open++
 		c.cancelSoon(op, ticket)

@@ -72,7 +72,7 @@ func (c *clients) beginEarlyTurn(h *server, e *host.Events) {
 		return
 	}
 	for i := range e.Writes {
-		if len(e.Writes[i].Feeds) > 0 {
+		if e.Writes[i].Feeds != nil {
 			c.turn.feeders = append(c.turn.feeders, int(e.Writes[i].Ticket))
 		}
 	}

@@ -28,7 +28,7 @@ type Store interface {
 	Encode(verb, stack string, values []string) []byte
 	// Awaited returns the api.Wait of a blocking command, with no times set.
 	Awaited(command []byte) api.Wait
-	// Feeds returns the host.Write.Feeds of a command.
+	// Feeds is the host.Write.Feeds of any command.
 	Feeds(command []byte) []string
 	// Redelivers reports whether a command is a reserve whose new job is delivered again if its lease
 	// expires.
