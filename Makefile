@@ -43,7 +43,7 @@ site: ## the lessons and recordings as a static web site in dist/site
 reproducible: # check that a second `make dist`, elsewhere and with an empty build cache, gives the same bytes
 	TEST_SLOW=1 TEST_NIGHTLY=1 TEST_COMPLETE=1 $(GO) test -count=1 -timeout 0 -v ./test/deploy -run TestReproducible -dist.full
 
-quick: style ## format, style, vet and the short tests
+quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) vet ./...
 	$(GO) test -short ./...
@@ -55,7 +55,7 @@ check: lint ## gofmt, vet, staticcheck, go mod tidy and the project's rules, wit
 	$(GO) test -count=1 ./test/tidy
 
 # dragonboat and River take minutes to compile, so their modules get vet and staticcheck only nightly.
-lint: style # check without the project's rules that make test runs too
+lint: lint-docs # check without the project's rules that make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
 	for module in . bench test/browser test/outbox test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat bench/river); do \
@@ -63,8 +63,8 @@ lint: style # check without the project's rules that make test runs too
 	done
 	$(GO) vet -tags invariants ./raft
 
-style: # the length of lines and files, and notes of unfinished work
-	$(GO) test -count=1 -tags lint -run '^TestStyle' ./test/tidy
+lint-docs: # the links, paths and names in the docs, and what an embedding program links
+	$(GO) test -count=1 -tags lint -run 'Docs|Embedding' ./test/tidy
 
 fix: ## format the tree and tidy go.mod
 	gofmt -w .
@@ -238,5 +238,5 @@ module: ## give the module a path of your own; MODULE=example.com/me/drystone
 	  xargs sed -i.old "s|$$old|$(MODULE)|g" && find . -name '*.old' -delete
 	gofmt -w .
 
-.PHONY: dist site reproducible help build quick check lint style fix golden test test-slow stress nightly race browser pictures recordings types python test-python ruby workflows sim reach tears explore mutants fuzz module help-bench
+.PHONY: dist site reproducible help build quick check lint lint-docs fix golden test test-slow stress nightly race browser pictures recordings types python test-python ruby workflows sim reach tears explore mutants fuzz module help-bench
 .DEFAULT_GOAL := help

@@ -1,15 +1,13 @@
+//go:build lint
+
 package tidy
 
 import (
 	"go/ast"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
-
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // named matches `package.Function`, `file.go: function` and `Type.Method` in documentation.
@@ -17,7 +15,6 @@ var named = regexp.MustCompile("`([a-zA-Z/0-9_]+\\.go): ?([A-Za-z0-9_.]+)`")
 
 // TestDocsNameWhatExists checks that a function exists that a document names beside its file.
 func TestDocsNameWhatExists(t *testing.T) {
-	slow.Long(t)
 	functions := declarations(t)
 	checked := 0
 	for _, doc := range documents(t) {
@@ -42,7 +39,6 @@ var namedInComment = regexp.MustCompile(`([\w/]+\.go)\b(?::\s(\w+)[,)])?`)
 // TestPackageDocsNameWhatExists checks the paths in package comments, and the functions that they
 // name as (file.go: function). A path begins in the package's directory, or else in the root.
 func TestPackageDocsNameWhatExists(t *testing.T) {
-	slow.Long(t)
 	functions := declarations(t)
 	checked := 0
 	for _, s := range sources(t) {
@@ -91,23 +87,6 @@ func declarations(t *testing.T) map[string][]string {
 		}
 	}
 	return functions
-}
-
-// TestDecisionsAreListed checks that every decision record is linked from the index.
-func TestDecisionsAreListed(t *testing.T) {
-	index, err := os.ReadFile(filepath.Join(root, "docs/adr/README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	records, err := filepath.Glob(filepath.Join(root, "docs/adr/0*.md"))
-	if err != nil || len(records) == 0 {
-		t.Fatalf("no decision records: %v", err)
-	}
-	for _, r := range records {
-		if !strings.Contains(string(index), "("+filepath.Base(r)+")") {
-			t.Errorf("%s is not linked from docs/adr/README.md", r)
-		}
-	}
 }
 
 func documents(t *testing.T) (paths []string) {

@@ -1,3 +1,5 @@
+//go:build lint
+
 package tidy
 
 import (
@@ -9,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 var (
@@ -27,8 +27,6 @@ var (
 
 // TestDocsLinks checks that every relative link leads to a file, and its anchor to a heading.
 func TestDocsLinks(t *testing.T) {
-	slow.Long(t)
-	needClone(t)
 	checked := 0
 	for _, doc := range documents(t) {
 		for i, line := range proseLines(t, doc) {
@@ -58,7 +56,6 @@ func TestDocsLinks(t *testing.T) {
 // TestDocsPaths checks the paths in code spans. A Go file must be a suffix of some file's path.
 // Any other path is checked if it begins in the root or in internal/, unlike a route or a module.
 func TestDocsPaths(t *testing.T) {
-	needClone(t)
 	all, checked := sources(t), 0
 	exists := func(path string) bool {
 		inRoot, _ := filepath.Glob(filepath.Join(root, path))
@@ -102,7 +99,6 @@ func TestDocsPaths(t *testing.T) {
 // TestDocsTestNames checks that every test that a document names exists. Within a command a prefix
 // is enough, as it is for go test -run.
 func TestDocsTestNames(t *testing.T) {
-	needClone(t)
 	var functions []string
 	for _, s := range sources(t) {
 		for _, d := range s.file.Decls {
@@ -169,13 +165,4 @@ func anchors(t *testing.T, doc string) (all []string) {
 		seen[anchor]++
 	}
 	return all
-}
-
-// needClone leaves a test out in a download of the module, which lacks the repository's other
-// modules.
-func needClone(t *testing.T) {
-	t.Helper()
-	if _, err := os.Stat(filepath.Join(root, "examples/counter")); err != nil {
-		slow.Lacks(t, "the other modules, which only a clone has")
-	}
 }

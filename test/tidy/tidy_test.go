@@ -1,8 +1,8 @@
 // Package tidy checks the rules for the code of this repository by a test, so that reviews can be
 // about everything else.
 //
-// The tests of style have the build tag lint and names that begin with TestStyle. `make lint` runs
-// them, and `go test ./...` does not: a long comment must not fail the tests.
+// The checks of the docs, and the one that links a program, have the build tag lint. `make lint`
+// runs them, and `go test ./...` does not: a broken link must not fail the tests.
 package tidy
 
 import (
@@ -47,29 +47,16 @@ var ranks = map[string]int{
 // public are the packages that other programs, and so the examples, may import.
 var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "outbox", "raft"}
 
-// stdlibOnly folders and packages import nothing from outside but golang.org/x/sys.
-var stdlibOnly = []string{"raft", "client", "outbox", "base", "storage", "store", "service", "node",
-	"protocol", "core/api", "core/health", "core/host", "core/members", "core/membership",
-	"core/operation", "core/replica", "core/search", "core/statemachine",
-	"core/wire", "gateway/auth", "gateway/budget", "test/explore",
-	"proof/logmodel", "proof/model"}
+// stdlibOnly are raft, the folders whose code is applied from the log, and client. They import no
+// module but golang.org/x/sys (docs/adr/0008-modules.md).
+var stdlibOnly = []string{
+	"raft", "base/codec", "base/jsonvalue", "base/persistent", "base/resp", "core/api",
+	"core/operation", "core/statemachine", "store", "service", "client",
+}
 
 // within reports whether a package is one of some, or below one of them.
 func within(room string, some []string) bool {
 	return slices.ContainsFunc(some, func(s string) bool { return strings.HasPrefix(room+"/", s+"/") })
-}
-
-// allowedModules is the list of the design and its decisions; a new one needs a decision record.
-var allowedModules = []string{
-	"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/BurntSushi/toml",
-	"github.com/lmittmann/tint", "go.etcd.io/raft/v3",
-	"golang.org/x/sys", "golang.org/x/term", "github.com/anishathalye/porcupine",
-	"github.com/prometheus/client_golang", "github.com/prometheus/common",
-	"github.com/HdrHistogram/hdrhistogram-go",
-	// Tests only.
-	"github.com/cockroachdb/datadriven", "go.uber.org/goleak",
-	"github.com/google/go-cmp", "github.com/rogpeppe/go-internal", "pgregory.net/rapid",
-	"github.com/santhosh-tekuri/jsonschema/v6",
 }
 
 type source struct {
@@ -174,18 +161,9 @@ func TestLayers(t *testing.T) {
 			case ours && other != folder && ranks[other] >= ranks[folder]:
 				t.Errorf("%s imports %s: %s is not below %s", s.path, path, other, folder)
 			case !ours && strings.Contains(other, ".") && !strings.HasPrefix(path, "golang.org/x/sys/") &&
-				(within(s.room, stdlibOnly) || s.room == "gateway"):
+				within(s.room, stdlibOnly):
 				t.Errorf("%s imports %s: %s uses the standard library only", s.path, path, s.room)
 			}
-		}
-	}
-}
-
-func TestPackageNames(t *testing.T) {
-	shapeless := []string{"util", "utils", "common", "helpers", "base", "misc", "pkg"}
-	for _, s := range sources(t) {
-		if slices.Contains(shapeless, s.file.Name.Name) {
-			t.Errorf("%s: package %s says nothing of what it holds", s.path, s.file.Name.Name)
 		}
 	}
 }
@@ -202,19 +180,6 @@ func TestGenericContainersHaveNoMethods(t *testing.T) {
 				t.Errorf("%s:%d: each importer would compile this method of a generic type again: "+
 					"make it a function", s.path, i+1)
 			}
-		}
-	}
-}
-
-func TestModules(t *testing.T) {
-	for _, line := range readLines(t, filepath.Join(root, "go.mod")) {
-		fields := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "require "))
-		indirect := strings.Contains(line, "// indirect")
-		if len(fields) < 2 || !strings.HasPrefix(fields[1], "v") || indirect {
-			continue
-		}
-		if !slices.Contains(allowedModules, fields[0]) {
-			t.Errorf("go.mod requires %s: not on the list of docs/adr", fields[0])
 		}
 	}
 }

@@ -1,5 +1,4 @@
-// Package warningtest checks that a warning reaches a node's status, log and metrics. A test in
-// package tidy fails unless some test calls Expect with each declared kind.
+// Package warningtest checks that a warning reaches a node's status, log and metrics.
 package warningtest
 
 import (
@@ -62,7 +61,6 @@ func InProcess(handler http.Handler, token string, log *Log) Node {
 
 // Expect waits until the node's log, metrics and status show a warning of a kind, and returns its
 // message. The node must log the warning exactly once, and before Expect sends it any request.
-// Write the argument kind as warning.X, so that the test in package tidy finds the call.
 func Expect(t testing.TB, kind warning.Kind, n Node) (message string) {
 	t.Helper()
 	line := regexp.MustCompile(`warning(=|":")` + string(kind) + `\b`)
