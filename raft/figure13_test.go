@@ -14,8 +14,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/wire"
 	"github.com/drystone-store/drystone/internal/node/transport"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -39,7 +39,7 @@ type server struct {
 	machine []byte
 }
 
-func newServer(t *testing.T, id raft.NodeID, mem *disk.Mem) *server {
+func newServer(t *testing.T, id raft.NodeID, mem *simdisk.Mem) *server {
 	s := &server{t: t, id: id}
 	store, found, err := storage.Open(mem.Dir(), storage.Identity{Node: uint64(id)},
 		storage.Options{InitialMembers: raft.Members{Voters: []raft.NodeID{1, 2, 3}}})
@@ -130,8 +130,8 @@ const (
 // connection breaks after the first piece. It counts how often each step of the host was seen.
 func showHostSteps(t *testing.T) map[raft.Rule]int {
 	t.Helper()
-	mem := disk.NewMem(3)
-	leader, other := newServer(t, 1, disk.NewMem(1)), newServer(t, 2, disk.NewMem(2))
+	mem := simdisk.NewMem(3)
+	leader, other := newServer(t, 1, simdisk.NewMem(1)), newServer(t, 2, simdisk.NewMem(2))
 	until(t, "a leader", func() bool { return leader.core.Status().Role == raft.Leader },
 		leader, leader, other)
 	for range 5 {
@@ -175,7 +175,7 @@ func showHostSteps(t *testing.T) map[raft.Rule]int {
 }
 
 // receive sends the leader's snapshot in two attempts, and watches the receiver's disk.
-func receive(t *testing.T, leader, late *server, mem *disk.Mem, meta raft.SnapshotMeta,
+func receive(t *testing.T, leader, late *server, mem *simdisk.Mem, meta raft.SnapshotMeta,
 ) map[raft.Rule]int {
 	t.Helper()
 	w := &watched{first: make(chan struct{})}
@@ -246,25 +246,25 @@ func receive(t *testing.T, leader, late *server, mem *disk.Mem, meta raft.Snapsh
 type watched struct {
 	mu      sync.Mutex
 	created int
-	writes  []disk.Op
+	writes  []simdisk.Op
 	ends    []int         // how many pieces were written when the file got its name
 	first   chan struct{} // closed with the first piece
 }
 
-func (w *watched) see(op disk.Op) error {
+func (w *watched) see(op simdisk.Op) error {
 	if !strings.HasPrefix(op.Name, "snap-") {
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch op.Kind {
-	case disk.OpCreate:
+	case simdisk.OpCreate:
 		w.created++
-	case disk.OpWrite:
+	case simdisk.OpWrite:
 		if w.writes = append(w.writes, op); len(w.writes) == 1 {
 			close(w.first)
 		}
-	case disk.OpRename:
+	case simdisk.OpRename:
 		w.ends = append(w.ends, len(w.writes))
 	}
 	return nil

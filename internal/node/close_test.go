@@ -14,6 +14,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
@@ -66,8 +67,8 @@ type gate struct {
 	opened atomic.Pointer[chan struct{}] // nil while the gate is open
 }
 
-func (g *gate) hook(op disk.Op) error {
-	if opened := g.opened.Load(); opened != nil && op.Kind == disk.OpDatasync {
+func (g *gate) hook(op simdisk.Op) error {
+	if opened := g.opened.Load(); opened != nil && op.Kind == simdisk.OpDatasync {
 		<-*opened
 	}
 	return nil
@@ -95,7 +96,7 @@ func idle(t *testing.T, n *Node) uint64 {
 // What is in the log and not committed is unknown, and has the name that will settle it.
 func TestCloseWithRequestsInTheLog(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, g := disk.NewMem(1), new(gate)
+		mem, g := simdisk.NewMem(1), new(gate)
 		mem.SetHook(g.hook)
 		n := alone(t, mem)
 		before := idle(t, n)
@@ -132,7 +133,7 @@ func TestCloseWithRequestsInTheLog(t *testing.T) {
 // A close without hurry lets everything under way be applied.
 func TestCloseWaits(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		n := alone(t, mem)
 		leads(t, n)
 		mem.SetHook(slowSync(10 * time.Millisecond)) // or else all writes end before the close begins
@@ -170,7 +171,7 @@ func TestCloseWaits(t *testing.T) {
 // settled.
 func TestCloseWaitsForCallersOnly(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, g := disk.NewMem(1), new(gate)
+		mem, g := simdisk.NewMem(1), new(gate)
 		mem.SetHook(g.hook)
 		n := alone(t, mem)
 		idle(t, n)
@@ -195,7 +196,7 @@ func TestCloseWaitsForCallersOnly(t *testing.T) {
 // However many closes there are at once, one of them is the one.
 func TestCloseAtOnce(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		// As by a Close that is at this point.
 		n.inbox.put(func(p *host.Events) { p.Drain = true })
@@ -237,7 +238,7 @@ func TestCloseBeforeTheClusterForms(t *testing.T) {
 // nothing piles up behind it.
 func TestMachinePanics(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		r, id := n.Do(context.Background(), request("panic"))
 		if r.Outcome != api.Unknown || id == "" {
@@ -270,9 +271,9 @@ func TestDiskFails(t *testing.T) {
 		broken := map[uint64]*atomic.Bool{}
 		for id := uint64(1); id <= 3; id++ {
 			b := new(atomic.Bool)
-			c.mems[id], broken[id] = disk.NewMem(id), b
-			c.mems[id].SetHook(func(op disk.Op) error {
-				if op.Kind == disk.OpDatasync && b.Load() {
+			c.mems[id], broken[id] = simdisk.NewMem(id), b
+			c.mems[id].SetHook(func(op simdisk.Op) error {
+				if op.Kind == simdisk.OpDatasync && b.Load() {
 					return syscall.EIO
 				}
 				return nil
@@ -330,7 +331,7 @@ func TestCloseMarksTheLastWrite(t *testing.T) {
 	for _, noFsync := range []bool{false, true} {
 		t.Run(fmt.Sprint("no fsync ", noFsync), func(t *testing.T) {
 			localcluster.InBubble(t, func(t *testing.T) {
-				mem := disk.NewMem(1)
+				mem := simdisk.NewMem(1)
 				n := alone(t, mem, func(c *Config) { c.UnsafeNoFsync = noFsync })
 				leads(t, n)
 				do(t, n, "a")

@@ -8,17 +8,17 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 // copied gives a cluster whose node 3 was started once more since its directory was copied, and had
 // requests applied in that boot. Node 3 is stopped.
-func copied(t *testing.T) (*cluster, *disk.Mem) {
+func copied(t *testing.T) (*cluster, *simdisk.Mem) {
 	t.Helper()
 	c := newCluster(t, 3)
-	c.mems[3] = disk.NewMem(3)
+	c.mems[3] = simdisk.NewMem(3)
 	c.Start(1, 2, 3)
 	c.Leader()
 	do(t, c.Nodes[3], "before")
@@ -62,7 +62,7 @@ func TestSetBack(t *testing.T) {
 func TestForked(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
 		c := newCluster(t, 3)
-		c.mems[2] = disk.NewMem(2)
+		c.mems[2] = simdisk.NewMem(2)
 		c.Start(1, 2, 3)
 		c.Leader()
 		do(t, c.Nodes[1], "before")

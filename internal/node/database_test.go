@@ -9,6 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
@@ -34,7 +35,7 @@ func (m *hoarder) Apply(_ *statemachine.Context, command []byte) statemachine.Ou
 
 func TestDatabaseGetsNoSpaceBeforeItFails(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		file, err := mem.Dir().Create("database")
 		if err != nil {
 			t.Fatal(err)
@@ -99,7 +100,7 @@ func TestSyncStaysAtNodeWithoutSpace(t *testing.T) {
 func TestOnlyUnreadRestoreIsRecorded(t *testing.T) {
 	causes := map[error]bool{errClosed: false, statemachine.ErrNotRestored: true}
 	for cause, isRecorded := range causes {
-		n := &member{Node: &Node{dir: disk.NewMem(1).Dir()}}
+		n := &member{Node: &Node{dir: simdisk.NewMem(1).Dir()}}
 		err := n.recordNotRestored(cause)
 		fault := storage.ReadDatabaseFault(n.dir)
 		if !errors.Is(err, cause) || isRecorded != (fault.Kind == storage.DatabaseDiverged) {

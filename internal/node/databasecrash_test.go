@@ -18,6 +18,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/service/application"
 	"github.com/drystone-store/drystone/internal/service/diskstate"
 	"github.com/drystone-store/drystone/internal/storage"
@@ -104,7 +105,7 @@ func (l *closesOnce) Close() error {
 type crashingMachine struct {
 	cluster *crashingCluster
 	config  Config
-	mem     *disk.Mem
+	mem     *simdisk.Mem
 	stored  storedState
 	node    atomic.Pointer[Node] // nil while it is down
 	crashed atomic.Bool          // the current process has ended
@@ -154,15 +155,15 @@ func (c *crashingCluster) draw(n int) int {
 
 func (m *crashingMachine) emptyDirectory() {
 	c := m.cluster
-	m.mem = disk.NewMem(uint64(c.draw(1 << 30)))
-	m.mem.SetHook(func(disk.Op) error {
+	m.mem = simdisk.NewMem(uint64(c.draw(1 << 30)))
+	m.mem.SetHook(func(simdisk.Op) error {
 		mayCrash := c.crashes.Load() < c.maxCrashes.Load()
 		if !mayCrash || c.draw(50*len(c.machines)) > 0 || m.crashed.Swap(true) {
 			return nil
 		}
 		c.crashes.Add(1)
 		if c.draw(2) == 0 {
-			return disk.ErrCrashed
+			return simdisk.ErrCrashed
 		}
 		m.mem.Kill()
 		return nil

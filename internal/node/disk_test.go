@@ -13,7 +13,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -24,9 +24,9 @@ type filling struct {
 	full   atomic.Bool
 }
 
-func (f *filling) hook(op disk.Op) error {
+func (f *filling) hook(op simdisk.Op) error {
 	if f.full.Load() && strings.HasPrefix(op.Name, f.prefix) &&
-		(op.Kind == disk.OpWrite || op.Kind == disk.OpCreate) {
+		(op.Kind == simdisk.OpWrite || op.Kind == simdisk.OpCreate) {
 		return syscall.EDQUOT // a quota is a full disk, too
 	}
 	return nil
@@ -36,7 +36,7 @@ func (f *filling) hook(op disk.Op) error {
 // loses nothing.
 func TestNoSpaceForTheLog(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, f := disk.NewMem(1), &filling{prefix: "wal-"}
+		mem, f := simdisk.NewMem(1), &filling{prefix: "wal-"}
 		mem.SetHook(f.hook)
 		n := alone(t, mem)
 		leads(t, n)
@@ -66,7 +66,7 @@ func TestNoSpaceForTheLog(t *testing.T) {
 // A node without space for its log closes all the same.
 func TestCloseWithoutSpace(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, f := disk.NewMem(1), &filling{prefix: "wal-"}
+		mem, f := simdisk.NewMem(1), &filling{prefix: "wal-"}
 		mem.SetHook(f.hook)
 		n := alone(t, mem)
 		leads(t, n)
@@ -91,7 +91,7 @@ func TestCloseWithoutSpace(t *testing.T) {
 // A snapshot that finds no space is taken later.
 func TestNoSpaceForASnapshot(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, f := disk.NewMem(1), &filling{prefix: "snap-"}
+		mem, f := simdisk.NewMem(1), &filling{prefix: "snap-"}
 		mem.SetHook(f.hook)
 		f.full.Store(true)
 		n := alone(t, mem, func(c *Config) { c.SnapshotCount = 3 })
@@ -132,7 +132,7 @@ func TestSnapshotIsGivenUp(t *testing.T) {
 // What no message between nodes can carry never gets into the log.
 func TestRequestTooLarge(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		r, _ := n.Do(context.Background(), api.Request{Command: make([]byte, api.MaxRequestBytes+1)})
 		if r.Outcome != api.NotApplied || r.Code != api.CodeValueTooLarge {
@@ -153,7 +153,7 @@ const _ = uint(maxFrameBytes - 2*api.MaxRequestBytes - maxEntryBytes)
 // ever.
 func TestPoisonedBatch(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		batch := api.EncodeBatch(nil, api.Batch{Node: 2, Boot: 1, Number: 1,
 			Requests: []api.Request{{Serial: 1, Command: []byte("x")}}})
@@ -169,10 +169,10 @@ func TestNoDescriptorForAFile(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
 		var none atomic.Bool
 		var asked atomic.Int64
-		mem := disk.NewMem(1)
-		mem.SetHook(func(op disk.Op) error {
-			opens := op.Kind == disk.OpCreate || op.Kind == disk.OpOpen || op.Kind == disk.OpList ||
-				op.Kind == disk.OpSync
+		mem := simdisk.NewMem(1)
+		mem.SetHook(func(op simdisk.Op) error {
+			opens := op.Kind == simdisk.OpCreate || op.Kind == simdisk.OpOpen || op.Kind == simdisk.OpList ||
+				op.Kind == simdisk.OpSync
 			if none.Load() && opens {
 				asked.Add(1)
 				return syscall.EMFILE

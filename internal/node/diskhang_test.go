@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -23,7 +23,7 @@ func hangable(t *testing.T, nodes int, diskTimeout, election time.Duration) (
 	c, gates := newCluster(t, nodes), map[uint64]*gate{}
 	for id, config := range c.configs {
 		config.DiskTimeout, config.Election, config.Heartbeat = diskTimeout, election, election/10
-		c.configs[id], c.mems[id], gates[id] = config, disk.NewMem(id), new(gate)
+		c.configs[id], c.mems[id], gates[id] = config, simdisk.NewMem(id), new(gate)
 		c.mems[id].SetHook(gates[id].hook)
 		t.Cleanup(gates[id].release) // no node closes behind a disk that hangs
 	}
@@ -302,9 +302,9 @@ func TestSlowDisks(t *testing.T) {
 }
 
 // slowSync has every fdatasync take a while.
-func slowSync(pause time.Duration) func(disk.Op) error {
-	return func(op disk.Op) error {
-		if op.Kind == disk.OpDatasync {
+func slowSync(pause time.Duration) func(simdisk.Op) error {
+	return func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpDatasync {
 			time.Sleep(pause)
 		}
 		return nil

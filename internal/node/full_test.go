@@ -11,6 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -31,7 +32,7 @@ func fullCluster(t *testing.T) *cluster {
 		config := c.configs[id]
 		config.Machine = func() statemachine.Machine { return &brief{} }
 		config.SegmentBytes, config.SnapshotBytes, config.TrailingBytes = 1<<20, 2<<20, 64<<10
-		c.configs[id], c.mems[id] = config, disk.NewMem(id)
+		c.configs[id], c.mems[id] = config, simdisk.NewMem(id)
 	}
 	c.Start(1, 2, 3)
 	do(t, c.Nodes[c.Leader()], "first")

@@ -16,7 +16,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -96,9 +96,9 @@ func (m *tape) Restore(r io.Reader) error {
 type cluster struct {
 	*localcluster.Cluster[*Node]
 	t       testing.TB
-	network *pipenet.Network     // nil if the nodes use TCP
-	configs map[uint64]Config    // a test may change a node's configuration before it starts the node
-	mems    map[uint64]*disk.Mem // a node without an entry here uses a real disk
+	network *pipenet.Network        // nil if the nodes use TCP
+	configs map[uint64]Config       // a test may change a node's configuration before it starts the node
+	mems    map[uint64]*simdisk.Mem // a node without an entry here uses a real disk
 }
 
 // newCluster returns a cluster for localcluster.InBubble, in which no node runs yet.
@@ -108,7 +108,7 @@ func newCluster(t testing.TB, size int) *cluster { return newClusterOn(t, size, 
 func newTCPCluster(t testing.TB, size int) *cluster { return newClusterOn(t, size, nil) }
 
 func newClusterOn(t testing.TB, size int, network *pipenet.Network) *cluster {
-	c := &cluster{t: t, network: network, configs: map[uint64]Config{}, mems: map[uint64]*disk.Mem{}}
+	c := &cluster{t: t, network: network, configs: map[uint64]Config{}, mems: map[uint64]*simdisk.Mem{}}
 	c.Cluster = localcluster.New(t, size, localcluster.Driver[*Node]{
 		Start: c.startNode, Stop: Kill, Status: (*Node).status, OnPipes: network != nil,
 	})
@@ -225,7 +225,7 @@ func tapeOf(t testing.TB, n *Node) string {
 }
 
 // alone starts a cluster of one on a disk in memory. It opens no socket.
-func alone(t testing.TB, mem *disk.Mem, change ...func(*Config)) *Node {
+func alone(t testing.TB, mem *simdisk.Mem, change ...func(*Config)) *Node {
 	t.Helper()
 	network := pipenet.New()
 	config := Config{
@@ -243,7 +243,7 @@ func alone(t testing.TB, mem *disk.Mem, change ...func(*Config)) *Node {
 }
 
 // startOn starts a node on a disk in memory.
-func startOn(t testing.TB, mem *disk.Mem, config Config) *Node {
+func startOn(t testing.TB, mem *simdisk.Mem, config Config) *Node {
 	t.Helper()
 	if err := config.setDefaults(); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
@@ -31,7 +32,7 @@ func (d heldDirectory) create(t *testing.T) disk.Dir {
 			t.Fatal(err)
 		}
 	}
-	dir := disk.NewMem(1).Dir()
+	dir := simdisk.NewMem(1).Dir()
 	id, err := storage.OpenIdentity(dir, storage.Identity{
 		Node: 1, Engine: "native", Incarnation: strings.Repeat("01", 16),
 	})

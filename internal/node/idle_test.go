@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -103,7 +103,7 @@ func TestIdleNodeResumesTicks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			localcluster.InBubble(t, func(t *testing.T) {
-				n := alone(t, disk.NewMem(1))
+				n := alone(t, simdisk.NewMem(1))
 				leads(t, n)
 				m := n.joined()
 				clock := &m.loop.ticker

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/pipenet"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
@@ -22,8 +22,8 @@ type slowRead struct {
 	goOn   chan struct{}
 }
 
-func (s *slowRead) hook(op disk.Op) error {
-	if op.Kind == disk.OpRead && strings.HasPrefix(op.Name, s.prefix) && s.on.Swap(false) {
+func (s *slowRead) hook(op simdisk.Op) error {
+	if op.Kind == simdisk.OpRead && strings.HasPrefix(op.Name, s.prefix) && s.on.Swap(false) {
 		close(s.held)
 		<-s.goOn
 	}
@@ -34,7 +34,7 @@ func (s *slowRead) hook(op disk.Op) error {
 // closed. The next start finds all.
 func TestLoadingNodeAnswers(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		var config Config
 		n := alone(t, mem, func(c *Config) { c.SnapshotCount = 3; config = *c })
 		config.SnapshotCount = 3

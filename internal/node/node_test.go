@@ -8,7 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -176,7 +176,7 @@ func TestSnapshots(t *testing.T) {
 // Who waits for an entry that does not come is told when the node closes.
 func TestStatusEnds(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 		defer cancel()
@@ -239,7 +239,7 @@ func TestSlowQuery(t *testing.T) {
 		m := &tape{held: make(chan struct{}), asked: make(chan struct{}, 1)}
 		n := alone(
 			t,
-			disk.NewMem(1),
+			simdisk.NewMem(1),
 			func(c *Config) { c.Machine = func() statemachine.Machine { return m } },
 		)
 		leads(t, n)

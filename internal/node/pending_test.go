@@ -11,7 +11,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -67,7 +67,7 @@ func TestARequestThatWaitsIsPending(t *testing.T) {
 // Sessions and fences reach the log through a node, and a restart from a snapshot.
 func TestWhatIsSettledSurvivesARestart(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		small := func(c *Config) { c.SnapshotCount = 1 }
 		n := alone(t, mem, small)
 		leads(t, n)

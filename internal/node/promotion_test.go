@@ -9,7 +9,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -95,7 +95,7 @@ func TestFullVotersAreReplaced(t *testing.T) {
 				if r := c.Nodes[c.Leader()].Administer(t.Context(), replace); r.Code != "" {
 					t.Fatalf("the replacement ends with %q %s", r.Code, r.Detail)
 				}
-				c.mems[id] = disk.NewMem(id)
+				c.mems[id] = simdisk.NewMem(id)
 				c.Start(id)
 				n := c.Nodes[id]
 				poll.Eventually(t, "the node joins", func() bool { return n.status().Role == "learner" })

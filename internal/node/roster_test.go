@@ -6,7 +6,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/raft"
@@ -15,7 +15,7 @@ import (
 // TestMembershipOfALaterVersion: the node stops before it acknowledges what it cannot read.
 func TestMembershipOfALaterVersion(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		last := do(t, n, "last").Index
 		poll.Eventually(t, "the status shows it", func() bool { return n.status().LastIndex == last })
 		before := n.status()

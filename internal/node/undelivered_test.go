@@ -8,7 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -26,7 +26,7 @@ func (n *Node) hold() (held <-chan struct{}, release func()) {
 // answer all the same, and it is true.
 func TestAnAnswerThatIsLateIsTrue(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		held, release := n.hold()
 		<-held
@@ -59,7 +59,7 @@ func TestAnAnswerThatIsLateIsTrue(t *testing.T) {
 // that is settled, too.
 func TestWhatIsCancelledIsSettled(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, g := disk.NewMem(1), new(gate)
+		mem, g := simdisk.NewMem(1), new(gate)
 		mem.SetHook(g.hook)
 		n := alone(t, mem)
 		before := idle(t, n)
@@ -90,7 +90,7 @@ func TestWhatIsCancelledIsSettled(t *testing.T) {
 // asked the loop two things.
 func TestAQuestionHasOneDeadline(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		held, release := n.hold()
 		defer release()
@@ -114,7 +114,7 @@ func TestAQuestionHasOneDeadline(t *testing.T) {
 // Each read that the loop does not get to fails at its own timeout, even if its context has none.
 func TestReadTimeoutWhileTheLoopHangs(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1))
+		n := alone(t, simdisk.NewMem(1))
 		leads(t, n)
 		held, release := n.hold()
 		defer release()

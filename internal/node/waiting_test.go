@@ -12,7 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/localcluster"
 	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
@@ -145,7 +145,7 @@ func TestWhoWaitsIsServed(t *testing.T) {
 
 func TestWhoWaitsInVain(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1), onShelf)
+		n := alone(t, simdisk.NewMem(1), onShelf)
 		leads(t, n)
 		do(t, n, "put something")
 		take(n, "", 0)
@@ -169,7 +169,7 @@ func TestWhoWaitsInVain(t *testing.T) {
 // A request and its repeat wait together, and get the one thing that comes.
 func TestARepeatWaitsWithTheFirst(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1), onShelf)
+		n := alone(t, simdisk.NewMem(1), onShelf)
 		leads(t, n)
 		got := make(chan api.Result)
 		for range 2 {
@@ -196,7 +196,7 @@ func TestARepeatWaitsWithTheFirst(t *testing.T) {
 // did not wait.
 func TestWhoWaitsHearsThatItIsSettled(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1), onShelf)
+		n := alone(t, simdisk.NewMem(1), onShelf)
 		leads(t, n)
 		got := make(chan api.Result)
 		for name, settle := range map[string]api.Request{
@@ -227,7 +227,7 @@ func TestWhoWaitsHearsThatItIsSettled(t *testing.T) {
 // wait for more.
 func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1), onShelf)
+		n := alone(t, simdisk.NewMem(1), onShelf)
 		leads(t, n)
 		do(t, n, "put it")
 		ctx, leave := context.WithCancel(context.Background())
@@ -245,7 +245,7 @@ func TestWhoSeemsToHaveLeftDoesNotWait(t *testing.T) {
 
 func TestWhoWaitsIsNotForgotten(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		n := alone(t, disk.NewMem(1), onShelf, func(c *Config) { c.MaxInflight = 3 * 4096 })
+		n := alone(t, simdisk.NewMem(1), onShelf, func(c *Config) { c.MaxInflight = 3 * 4096 })
 		leads(t, n)
 		got := make(chan api.Result)
 		wait := func(ctx context.Context) {
@@ -280,7 +280,7 @@ func TestWhoWaitsIsNotForgotten(t *testing.T) {
 // nobody else to call.
 func TestWhatStandsBehindATryIsNotMissed(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {
-		mem, g := disk.NewMem(1), &gate{}
+		mem, g := simdisk.NewMem(1), &gate{}
 		mem.SetHook(g.hook)
 		n := alone(t, mem, onShelf)
 		leads(t, n)

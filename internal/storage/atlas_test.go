@@ -5,7 +5,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -13,16 +15,16 @@ import (
 // replicas are the disks of three voters, with the length of the log on each.
 type replicas struct {
 	random *rand.Rand
-	disks  [3]*disk.Mem
+	disks  [3]*simdisk.Mem
 	last   [3]raft.Index
-	atlas  *disk.Atlas
+	atlas  *simdisk.Atlas
 }
 
 // replicate writes the same log to all disks, to a different length on each.
 func replicate(seed uint64) (*replicas, error) {
-	r := &replicas{random: rand.New(rand.NewPCG(seed, 3)), atlas: disk.NewAtlas(3)}
+	r := &replicas{random: rand.New(rand.NewPCG(seed, 3)), atlas: simdisk.NewAtlas(3)}
 	for i := range r.disks {
-		r.disks[i] = disk.NewMem(seed + uint64(i))
+		r.disks[i] = simdisk.NewMem(seed + uint64(i))
 		s, _, err := tryOpen(r.disks[i], 1)
 		if err != nil {
 			return nil, err
@@ -47,8 +49,8 @@ func (r *replicas) committed() raft.Index {
 }
 
 // damage flips bits as long as the atlas still promises something, and returns its last promise.
-func (r *replicas) damage() (disk.Promise, error) {
-	owed := disk.Survives
+func (r *replicas) damage() (simdisk.Promise, error) {
+	owed := simdisk.Survives
 	for range 1 + r.random.IntN(3) {
 		voter := r.random.IntN(3)
 		m := r.disks[voter]
@@ -58,12 +60,15 @@ func (r *replicas) damage() (disk.Promise, error) {
 		}
 		name := names[r.random.IntN(len(names))]
 		p := disk.Place{File: name, Offset: r.random.Int64N(6000), Length: 1}
-		l, err := LossAt(m.Dir(), voter, p)
+		e, err := wal.FindExposed(m.Dir(), p)
 		if err != nil {
 			continue // it is damaged already
 		}
+		l := simdisk.Loss{
+			Voter: voter, Silent: e.Groups > 0, First: uint64(e.First), Last: uint64(e.Last), Vote: e.Hard,
+		}
 		promise := r.atlas.Judge(l)
-		if promise == disk.Unprotected || m.Flip(p.File, p.Offset, 4) != nil {
+		if promise == simdisk.Unprotected || m.Flip(p.File, p.Offset, 4) != nil {
 			continue
 		}
 		r.atlas.Note(l)
@@ -99,7 +104,7 @@ func TestAtlas(t *testing.T) {
 				t.Fatalf("seed %d: voter %d: %v", seed, i, err)
 			}
 		}
-		if short > 1 || owed == disk.Survives && started < 2 {
+		if short > 1 || owed == simdisk.Survives && started < 2 {
 			t.Fatalf("seed %d: %v is owed; %d voters start, %d of them without entry %d",
 				seed, owed, started, short, r.committed())
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -29,7 +30,7 @@ func TestCheckSaysWhatAStartSays(t *testing.T) {
 		default:
 			_ = l.mem.Flip(name, int64(l.IntN(4)*4096+l.IntN(300)), 4) // fails beyond the file's end
 		}
-		l.mem.SetHook(func(op disk.Op) error {
+		l.mem.SetHook(func(op simdisk.Op) error {
 			if op.Kind.Changes() {
 				t.Errorf("seed %d: Check does %v", seed, op)
 			}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -18,7 +18,7 @@ func (f exportFunc) WriteTo(w io.Writer) (int64, error) { return f(w) }
 // so the canceled export for a non-voter must not lower it.
 func TestExportCanceledBesideAnother(t *testing.T) {
 	members := raft.Members{Voters: []raft.NodeID{1, 2}}
-	s, _, err := Open(disk.NewMem(1).Dir(), Identity{Node: 1}, Options{InitialMembers: members})
+	s, _, err := Open(simdisk.NewMem(1).Dir(), Identity{Node: 1}, Options{InitialMembers: members})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -37,13 +38,13 @@ func TestGarbledByCrash(t *testing.T) {
 		l.mem.SetGarble(90)
 		for range 3 {
 			n := 1 + l.random.IntN(6)
-			l.mem.SetHook(func(op disk.Op) error {
+			l.mem.SetHook(func(op simdisk.Op) error {
 				if n--; n == 0 && op.Kind.Changes() {
-					return disk.ErrCrashed
+					return simdisk.ErrCrashed
 				}
 				return nil
 			})
-			if err := l.run(4); err != nil && !errors.Is(err, disk.ErrCrashed) {
+			if err := l.run(4); err != nil && !errors.Is(err, simdisk.ErrCrashed) {
 				return err
 			} else if err == nil {
 				l.mem.Crash()
@@ -70,10 +71,10 @@ func TestGarbledRecovery(t *testing.T) {
 		l.mem.Crash()
 		for n := 1; ; n++ {
 			left := n
-			l.mem.SetHook(func(op disk.Op) error {
+			l.mem.SetHook(func(op simdisk.Op) error {
 				if op.Kind.Changes() {
 					if left--; left == 0 {
-						return disk.ErrCrashed
+						return simdisk.ErrCrashed
 					}
 				}
 				return nil
@@ -83,7 +84,7 @@ func TestGarbledRecovery(t *testing.T) {
 			if err == nil {
 				return l.alive()
 			}
-			if !errors.Is(err, disk.ErrCrashed) {
+			if !errors.Is(err, simdisk.ErrCrashed) {
 				return err
 			}
 		}
@@ -125,7 +126,7 @@ func (o *outcomes) check(t *testing.T) {
 // checksums.
 func TestLostAndMisdirectedWrites(t *testing.T) {
 	slow.Long(t)
-	for _, fault := range []disk.Fault{disk.WriteLost, disk.WriteMisdirected} {
+	for _, fault := range []simdisk.Fault{simdisk.WriteLost, simdisk.WriteMisdirected} {
 		var o outcomes
 		forSeeds(t, 400, func(l *ledger) error {
 			l.mem.Arm(fault, "")
@@ -223,7 +224,7 @@ func TestFailedSync(t *testing.T) {
 	slow.Long(t)
 	failed := 0
 	forSeeds(t, 300, func(l *ledger) error {
-		l.mem.Arm(disk.SyncFails, "")
+		l.mem.Arm(simdisk.SyncFails, "")
 		err := l.run(4)
 		if err == nil {
 			return fmt.Errorf("nothing failed")
@@ -260,7 +261,7 @@ func TestFailedSync(t *testing.T) {
 func TestShortWrite(t *testing.T) {
 	slow.Long(t)
 	forSeeds(t, 300, func(l *ledger) error {
-		l.mem.Arm(disk.WriteShort, "")
+		l.mem.Arm(simdisk.WriteShort, "")
 		if err := l.run(20); !errors.Is(err, syscall.EIO) {
 			return fmt.Errorf("a short write: %w", err)
 		}
@@ -316,8 +317,8 @@ func TestNoRoomForNames(t *testing.T) {
 	forSeeds(t, 100, func(l *ledger) error {
 		for range 15 {
 			full := true
-			l.mem.SetHook(func(op disk.Op) error {
-				refuse := op.Kind == disk.OpRename || op.Kind == disk.OpCreate && l.random.IntN(4) == 0
+			l.mem.SetHook(func(op simdisk.Op) error {
+				refuse := op.Kind == simdisk.OpRename || op.Kind == simdisk.OpCreate && l.random.IntN(4) == 0
 				if full && refuse {
 					return syscall.ENOSPC
 				}
@@ -349,9 +350,9 @@ func TestNoRoomForNames(t *testing.T) {
 // TestOlderImage: a directory that was restored from an older copy, or emptied, can't know that.
 // The other nodes can: its identity has fewer starts than they have seen, or another incarnation.
 func TestOlderImage(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	first := Identity{Node: 1, Incarnation: "first"}
-	var images []*disk.Mem
+	var images []*simdisk.Mem
 	for boot := range uint64(3) {
 		id, err := OpenIdentity(m.Dir(), first)
 		must(t, err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/raft"
@@ -15,7 +16,7 @@ import (
 // FuzzReceive continues any part of a snapshot with any pieces. Only the complete snapshot that was
 // offered is committed. Anything else is discarded, and the next attempt starts from the beginning.
 func FuzzReceive(f *testing.F) {
-	m := disk.NewMem(9)
+	m := simdisk.NewMem(9)
 	meta := metaOf(20, 3)
 	body := bytes.Repeat([]byte("state "), 20)
 	info, err := snapshot.Save(m.Dir(), meta, bytes.NewReader(body))
@@ -44,7 +45,7 @@ func FuzzReceive(f *testing.F) {
 		if size <= 0 {
 			return // it was refused before
 		}
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		found, err := m.Dir().Create(snapshot.Part(meta).Name)
 		must(t, err)
 		_, err = found.WriteAt(part, 0)
@@ -90,7 +91,7 @@ func FuzzReceive(f *testing.F) {
 // everything that was durable, and can be written and opened again, or the error says what is
 // damaged.
 func FuzzOpen(f *testing.F) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _, err := tryOpen(m, 1)
 	if err != nil {
 		f.Fatal(err)

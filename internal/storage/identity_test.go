@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -31,7 +32,7 @@ func openMember(d disk.Dir) (Identity, error) {
 
 func TestIdentity(t *testing.T) {
 	for name, d := range map[string]func() disk.Dir{
-		"memory": disk.NewMem(1).Dir,
+		"memory": simdisk.NewMem(1).Dir,
 		"real": func() disk.Dir {
 			d, err := disk.OS(t.TempDir())
 			if err != nil {
@@ -84,7 +85,7 @@ func TestForm(t *testing.T) {
 }
 
 func TestForeignDirectory(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	id, err := OpenIdentity(m.Dir(), want(3))
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +95,7 @@ func TestForeignDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	changed := 0
-	m.SetHook(func(op disk.Op) error {
+	m.SetHook(func(op simdisk.Op) error {
 		if op.Kind.Changes() {
 			changed++
 		}
@@ -122,7 +123,7 @@ func TestForeignDirectory(t *testing.T) {
 }
 
 func TestDamagedIdentity(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	id, err := OpenIdentity(m.Dir(), want(3))
 	if err != nil {
 		t.Fatal(err)
@@ -167,12 +168,12 @@ func TestDamagedIdentity(t *testing.T) {
 func TestFirstStart(t *testing.T) {
 	for seed := range uint64(10) {
 		for n := 1; n < 40; n++ {
-			m := disk.NewMem(seed<<16 + uint64(n))
+			m := simdisk.NewMem(seed<<16 + uint64(n))
 			left := n
-			m.SetHook(func(op disk.Op) error {
+			m.SetHook(func(op simdisk.Op) error {
 				if op.Kind.Changes() {
 					if left--; left == 0 {
-						return disk.ErrCrashed
+						return simdisk.ErrCrashed
 					}
 				}
 				return nil
@@ -182,7 +183,7 @@ func TestFirstStart(t *testing.T) {
 				w := want(3)
 				w.Incarnation = hex32(string(rune('a' + start)))
 				id, err := OpenIdentity(m.Dir(), w)
-				if errors.Is(err, disk.ErrCrashed) {
+				if errors.Is(err, simdisk.ErrCrashed) {
 					continue
 				}
 				if err != nil {
@@ -207,7 +208,7 @@ func TestStartOnFullDisk(t *testing.T) {
 }
 
 func startOnFullDisk(t *testing.T, noRoom error) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	id, err := openMember(m.Dir())
 	if err != nil {
 		t.Fatal(err)
@@ -221,11 +222,11 @@ func startOnFullDisk(t *testing.T, noRoom error) {
 	}
 	m.Kill()
 	full := true
-	m.SetHook(func(op disk.Op) error {
+	m.SetHook(func(op simdisk.Op) error {
 		switch {
-		case (op.Kind == disk.OpRemove || op.Kind == disk.OpTruncate) && op.Name == "spare":
+		case (op.Kind == simdisk.OpRemove || op.Kind == simdisk.OpTruncate) && op.Name == "spare":
 			full = false
-		case op.Kind == disk.OpWrite && full:
+		case op.Kind == simdisk.OpWrite && full:
 			return noRoom
 		}
 		return nil
@@ -316,7 +317,7 @@ func FuzzIdentity(f *testing.F) {
 
 // A directory without a node ID keeps its incarnation until a cluster assigns one, and then the ID.
 func TestIdentityWithoutID(t *testing.T) {
-	d := disk.NewMem(1).Dir()
+	d := simdisk.NewMem(1).Dir()
 	start := func(node, wantNode uint64, incarnation string) Identity {
 		t.Helper()
 		s, err := Start(d, Identity{Node: node, Incarnation: hex32(incarnation)}, false)
@@ -338,7 +339,7 @@ func TestIdentityWithoutID(t *testing.T) {
 		t.Error("node 1 starts with the directory of node 5")
 	}
 	repair := Repair{Cluster: id.Cluster, Node: 5, Damaged: hex32("d")}
-	d = disk.NewMem(2).Dir() // a repair was interrupted between the old identity and the new one
+	d = simdisk.NewMem(2).Dir() // a repair was interrupted between the old identity and the new one
 	if err := repair.save(d); err != nil {
 		t.Fatal(err)
 	}

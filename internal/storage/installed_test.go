@@ -3,7 +3,7 @@ package storage
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -11,7 +11,7 @@ import (
 // which the engine ignores because its log has caught up. The applier must get 20: the engine has
 // not handed out the entries up to 25.
 func TestOpenInstalledSkipsIgnoredSnapshots(t *testing.T) {
-	s, _ := open(t, disk.NewMem(1), 1)
+	s, _ := open(t, simdisk.NewMem(1), 1)
 	for _, index := range []raft.Index{10, 20} {
 		saveSnapshot(t, s, index, 1)
 		install := appendOf(1, index+1, 5)

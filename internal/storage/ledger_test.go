@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/raft"
@@ -17,9 +18,9 @@ import (
 // restart it has a twin, which does the same on a disk without faults.
 type ledger struct {
 	random   *rand.Rand
-	mem      *disk.Mem
+	mem      *simdisk.Mem
 	store    *Store
-	twinMem  *disk.Mem
+	twinMem  *simdisk.Mem
 	twin     *Store // nil after the first restart
 	salt     uint64
 	states   []promised // the content after each acknowledged Write, oldest first
@@ -34,8 +35,8 @@ type promised struct {
 }
 
 func newLedger(seed uint64) *ledger {
-	return &ledger{random: rand.New(rand.NewPCG(seed, 2)), mem: disk.NewMem(seed),
-		twinMem: disk.NewMem(seed), states: []promised{{}}}
+	return &ledger{random: rand.New(rand.NewPCG(seed, 2)), mem: simdisk.NewMem(seed),
+		twinMem: simdisk.NewMem(seed), states: []promised{{}}}
 }
 
 func (l *ledger) acked() *promised { return &l.states[len(l.states)-1] }

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 func TestPeekMembers(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	s, _ := open(t, mem, 1)
 	defer s.Close()
 	expect := func(when string, want raft.Members) {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/raft"
@@ -17,7 +18,7 @@ import (
 // outgoing returns a snapshot of another node's store, and its bytes.
 func outgoing(t *testing.T, index raft.Index, term raft.Term, content int) (*Outgoing, []byte) {
 	t.Helper()
-	s, _ := open(t, disk.NewMem(99), 1)
+	s, _ := open(t, simdisk.NewMem(99), 1)
 	must(t, s.Write([]raft.Append{{
 		Seq: 1, Hard: raft.HardState{CurrentTerm: term},
 		Entries: entriesUpTo(index, term),
@@ -58,7 +59,7 @@ func have(t *testing.T, in *Incoming) int64 {
 
 func TestReceive(t *testing.T) {
 	o, file := outgoing(t, 20, 3, 9000)
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	must(t, s.Write(appendOf(1, 1, 6)))
 	if s.Holds(o.Meta) {
@@ -133,7 +134,7 @@ func TestReceiveDamaged(t *testing.T) {
 			return in.Commit(checksum(file))
 		},
 	} {
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		s, _ := open(t, m, 1)
 		in := receive(t, s, o)
 		have(t, in)
@@ -155,7 +156,7 @@ func TestReceiveDamaged(t *testing.T) {
 // begins differently. Then it is discarded.
 func TestReceiveRestart(t *testing.T) {
 	o, file := outgoing(t, 20, 3, 3000)
-	s, _ := open(t, disk.NewMem(1), 1)
+	s, _ := open(t, simdisk.NewMem(1), 1)
 	longer := *o
 	longer.Bytes += 10
 	in := receive(t, s, &longer)
@@ -176,7 +177,7 @@ func TestReceiveRestart(t *testing.T) {
 // TestPartsAtStart: a start keeps the newest part, so that a sender can continue it, unless the log
 // already has those entries.
 func TestPartsAtStart(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	for _, index := range []raft.Index{30, 20} { // the later one is from an old leader
 		o, file := outgoing(t, index, 3, 300)
@@ -245,13 +246,13 @@ func TestOutgoingSurvives(t *testing.T) {
 // TestReceiveFullDisk: the error says that the disk is full, and the space is freed.
 func TestReceiveFullDisk(t *testing.T) {
 	o, file := outgoing(t, 20, 3, 3000)
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	in := receive(t, s, o)
 	have(t, in)
 	must(t, in.Write(file[:100]))
-	m.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpWrite && snapshot.IsFile(op.Name) {
+	m.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpWrite && snapshot.IsFile(op.Name) {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -269,13 +270,13 @@ func TestReceiveFullDisk(t *testing.T) {
 // next attempt.
 func TestCommitOnFullDisk(t *testing.T) {
 	o, file := outgoing(t, 20, 3, 3000)
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	in := receive(t, s, o)
 	have(t, in)
 	must(t, in.Write(file))
-	m.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpRename {
+	m.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpRename {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -329,14 +330,14 @@ func TestReceiveCrashAnywhere(t *testing.T) {
 	}
 	for seed := range uint64(10) {
 		for n, done := 1, false; !done; n++ {
-			m := disk.NewMem(seed<<16 + uint64(n))
+			m := simdisk.NewMem(seed<<16 + uint64(n))
 			s, _ := open(t, m, 1)
 			must(t, s.Write(appendOf(1, 1, 6)))
 			left := n
-			m.SetHook(func(op disk.Op) error {
+			m.SetHook(func(op simdisk.Op) error {
 				if op.Kind.Changes() {
 					if left--; left == 0 {
-						return disk.ErrCrashed
+						return simdisk.ErrCrashed
 					}
 				}
 				return nil

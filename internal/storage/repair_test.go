@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/raft"
@@ -17,9 +17,9 @@ import (
 
 // usedMember returns a member's disk and its open store. The log has several segments, begins after
 // a snapshot, and ends with entry 40.
-func usedMember(t *testing.T) (*disk.Mem, *Store, Identity) {
+func usedMember(t *testing.T) (*simdisk.Mem, *Store, Identity) {
 	t.Helper()
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	id, err := OpenIdentity(m.Dir(), want(1))
 	must(t, err)
 	id = id.Form([]PeerIdentity{{Node: 1, Incarnation: id.Incarnation}})
@@ -35,40 +35,40 @@ func usedMember(t *testing.T) (*disk.Mem, *Store, Identity) {
 	return m, s, id
 }
 
-func filesOf(t *testing.T, m *disk.Mem, is func(string) bool) []string {
+func filesOf(t *testing.T, m *simdisk.Mem, is func(string) bool) []string {
 	t.Helper()
 	names, err := m.Dir().List()
 	must(t, err)
 	return slices.DeleteFunc(names, func(name string) bool { return !is(name) })
 }
 
-func flipIn(m *disk.Mem, name string, offset int) {
+func flipIn(m *simdisk.Mem, name string, offset int) {
 	b := bytes.Clone(m.Content(name))
 	b[offset] ^= 4
 	m.Put(name, b)
 }
 
 // repairableDamage has ways to damage the disk of usedMember.
-var repairableDamage = map[string]func(*testing.T, *disk.Mem){
-	"a group in the wrong sector": func(t *testing.T, m *disk.Mem) {
+var repairableDamage = map[string]func(*testing.T, *simdisk.Mem){
+	"a group in the wrong sector": func(t *testing.T, m *simdisk.Mem) {
 		name := filesOf(t, m, wal.IsSegment)[0]
 		content := bytes.Clone(m.Content(name))
 		copy(content, content[4096:2*4096])
 		m.Put(name, content)
 	},
-	"a bit in the log": func(t *testing.T, m *disk.Mem) {
+	"a bit in the log": func(t *testing.T, m *simdisk.Mem) {
 		flipIn(m, filesOf(t, m, wal.IsSegment)[1], 4096+60)
 	},
-	"a bit in the snapshot": func(t *testing.T, m *disk.Mem) {
+	"a bit in the snapshot": func(t *testing.T, m *simdisk.Mem) {
 		name := filesOf(t, m, snapshot.IsFile)[0]
 		flipIn(m, name, len(m.Content(name))-1)
 	},
-	"an empty mark": func(_ *testing.T, m *disk.Mem) { m.Put(wal.MarkName, []byte{}) },
-	"no mark":       func(_ *testing.T, m *disk.Mem) { m.Put(wal.MarkName, nil) },
-	"no snapshot": func(t *testing.T, m *disk.Mem) {
+	"an empty mark": func(_ *testing.T, m *simdisk.Mem) { m.Put(wal.MarkName, []byte{}) },
+	"no mark":       func(_ *testing.T, m *simdisk.Mem) { m.Put(wal.MarkName, nil) },
+	"no snapshot": func(t *testing.T, m *simdisk.Mem) {
 		m.Put(filesOf(t, m, snapshot.IsFile)[0], nil)
 	},
-	"no log": func(t *testing.T, m *disk.Mem) {
+	"no log": func(t *testing.T, m *simdisk.Mem) {
 		for _, name := range filesOf(t, m, wal.IsSegment) {
 			m.Put(name, nil)
 		}
@@ -80,8 +80,8 @@ func TestPrecheckChangesNothing(t *testing.T) {
 		m, _, id := usedMember(t)
 		m.Kill()
 		damage(t, m)
-		m.SetHook(func(op disk.Op) error {
-			if op.Kind.Changes() && op.Kind != disk.OpDatasync {
+		m.SetHook(func(op simdisk.Op) error {
+			if op.Kind.Changes() && op.Kind != simdisk.OpDatasync {
 				t.Errorf("%s: %v", name, op)
 			}
 			return nil
@@ -97,20 +97,20 @@ func TestPrecheckChangesNothing(t *testing.T) {
 
 // TestPrecheckOtherFailures: a repair is no answer to these.
 func TestPrecheckOtherFailures(t *testing.T) {
-	for name, spoil := range map[string]func(*disk.Mem){
-		"a damaged identity": func(m *disk.Mem) { flipIn(m, identityName, 20) },
-		"an I/O error": func(m *disk.Mem) {
+	for name, spoil := range map[string]func(*simdisk.Mem){
+		"a damaged identity": func(m *simdisk.Mem) { flipIn(m, identityName, 20) },
+		"an I/O error": func(m *simdisk.Mem) {
 			must(t, m.Unreadable(filesOf(t, m, wal.IsSegment)[0], 4096, 1, 0))
 		},
-		"no permission": func(m *disk.Mem) {
-			m.SetHook(func(op disk.Op) error {
+		"no permission": func(m *simdisk.Mem) {
+			m.SetHook(func(op simdisk.Op) error {
 				if snapshot.IsFile(op.Name) {
 					return syscall.EACCES
 				}
 				return nil
 			})
 		},
-		"a newer snapshot format": func(m *disk.Mem) {
+		"a newer snapshot format": func(m *simdisk.Mem) {
 			name := filesOf(t, m, snapshot.IsFile)[0]
 			m.Put(name, withNextVersion(m.Content(name)))
 		},
@@ -146,11 +146,11 @@ func TestRepairSurvivesCrashes(t *testing.T) {
 	for at, done := 1, false; !done; at++ {
 		for _, power := range []bool{false, true} {
 			m, changes := base.Clone(), 0
-			m.SetHook(func(op disk.Op) error {
+			m.SetHook(func(op simdisk.Op) error {
 				if changes++; changes != at {
 					return nil
 				} else if power {
-					return disk.ErrCrashed
+					return simdisk.ErrCrashed
 				}
 				return syscall.EIO
 			})

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/storage/wal"
@@ -19,8 +20,8 @@ import (
 
 // survivorDisk returns the directory of a member with 12 entries, each written alone, and a
 // snapshot of entry 5.
-func survivorDisk(t *testing.T) *disk.Mem {
-	m := disk.NewMem(1)
+func survivorDisk(t *testing.T) *simdisk.Mem {
+	m := simdisk.NewMem(1)
 	id, err := OpenIdentity(m.Dir(), want(1))
 	must(t, err)
 	id = id.Form([]PeerIdentity{
@@ -38,7 +39,7 @@ func survivorDisk(t *testing.T) *disk.Mem {
 	return m
 }
 
-func readStopped(t *testing.T, m *disk.Mem) *Stopped {
+func readStopped(t *testing.T, m *simdisk.Mem) *Stopped {
 	t.Helper()
 	s, err := ReadStopped(m.Dir())
 	must(t, err)
@@ -77,7 +78,7 @@ func (a memArchive) Move(name, newName string) error {
 
 // interruptEach calls run once for each of its disk operations and each way to fail there, on a
 // copy of the disk, and then passes that copy to check.
-func interruptEach(t *testing.T, m *disk.Mem, run func(disk.Dir) error, check func(*disk.Mem)) {
+func interruptEach(t *testing.T, m *simdisk.Mem, run func(disk.Dir) error, check func(*simdisk.Mem)) {
 	m = m.Clone() // check may read the original, which would count as operations
 	whole := m.Clone()
 	must(t, run(whole.Dir()))
@@ -85,14 +86,14 @@ func interruptEach(t *testing.T, m *disk.Mem, run func(disk.Dir) error, check fu
 		for way := range 5 { // a kill, a full disk, and three losses of power
 			c := m.Clone()
 			c.Reseed(n*5 + uint64(way))
-			c.SetHook(func(op disk.Op) error {
+			c.SetHook(func(op simdisk.Op) error {
 				switch {
 				case op.N != n:
 				case way == 0:
 					c.Kill()
 				case way > 1:
-					return disk.ErrCrashed
-				case op.Kind == disk.OpWrite || op.Kind == disk.OpCreate:
+					return simdisk.ErrCrashed
+				case op.Kind == simdisk.OpWrite || op.Kind == simdisk.OpCreate:
 					return syscall.ENOSPC
 				}
 				return nil
@@ -115,7 +116,7 @@ func TestRestoreInterrupted(t *testing.T) {
 		_, err := WriteRestored(dir, src)
 		return err
 	}
-	interruptEach(t, disk.NewMem(1), restore, func(m *disk.Mem) {
+	interruptEach(t, simdisk.NewMem(1), restore, func(m *simdisk.Mem) {
 		started := m.Clone()
 		id, err := OpenIdentity(started.Dir(), want(7))
 		var unfinished *UnfinishedError
@@ -157,7 +158,7 @@ func TestRecoverInterrupted(t *testing.T) {
 		}
 		names, _ := old.Dir().List()
 		data := describe(t, readStopped(t, old).Source)
-		interruptEach(t, old, recoverDir, func(m *disk.Mem) {
+		interruptEach(t, old, recoverDir, func(m *simdisk.Mem) {
 			started := m.Clone()
 			if _, err := OpenIdentity(started.Dir(), want(1)); err == nil {
 				if got := describe(t, readStopped(t, started).Source); got != data {
@@ -183,7 +184,7 @@ func TestRecoverInterrupted(t *testing.T) {
 }
 
 // entryPlace returns the file and the offset of a log entry.
-func entryPlace(t *testing.T, m *disk.Mem, index raft.Index) (file string, offset int64) {
+func entryPlace(t *testing.T, m *simdisk.Mem, index raft.Index) (file string, offset int64) {
 	_, err := wal.Scan(m.Dir(), func(r wal.Record) {
 		if r.Kind == "entry" && r.Index == index {
 			file, offset = r.File, r.Offset
@@ -193,7 +194,7 @@ func entryPlace(t *testing.T, m *disk.Mem, index raft.Index) (file string, offse
 	return file, offset
 }
 
-func flipEntry(t *testing.T, m *disk.Mem, index raft.Index) {
+func flipEntry(t *testing.T, m *simdisk.Mem, index raft.Index) {
 	file, offset := entryPlace(t, m, index)
 	must(t, m.Flip(file, offset+30, 1))
 }
@@ -203,28 +204,28 @@ func TestSalvage(t *testing.T) {
 	snap := snapshot.FileName(metaOf(5, 1))
 	cluster := readStopped(t, survivorDisk(t)).Cluster
 	for name, c := range map[string]struct {
-		damage     func(m *disk.Mem)
+		damage     func(m *simdisk.Mem)
 		base, last raft.Index
 	}{
-		"an entry after the snapshot":  {func(m *disk.Mem) { flipEntry(t, m, 9) }, 5, 8},
-		"an entry before the snapshot": {func(m *disk.Mem) { flipEntry(t, m, 3) }, 5, 12},
-		"the snapshot's last entry":    {func(m *disk.Mem) { flipEntry(t, m, 5) }, 5, 12},
-		"the entry after that":         {func(m *disk.Mem) { flipEntry(t, m, 6) }, 5, 5},
-		"the snapshot and an entry": {func(m *disk.Mem) {
+		"an entry after the snapshot":  {func(m *simdisk.Mem) { flipEntry(t, m, 9) }, 5, 8},
+		"an entry before the snapshot": {func(m *simdisk.Mem) { flipEntry(t, m, 3) }, 5, 12},
+		"the snapshot's last entry":    {func(m *simdisk.Mem) { flipEntry(t, m, 5) }, 5, 12},
+		"the entry after that":         {func(m *simdisk.Mem) { flipEntry(t, m, 6) }, 5, 5},
+		"the snapshot and an entry": {func(m *simdisk.Mem) {
 			flipEntry(t, m, 3)
 			must(t, m.Flip(snap, 90, 1))
 		}, 0, 2},
-		"an unreadable sector": {func(m *disk.Mem) {
+		"an unreadable sector": {func(m *simdisk.Mem) {
 			file, offset := entryPlace(t, m, 2)
 			must(t, m.Unreadable(file, offset, 1, 0))
 		}, 5, 12},
-		"the mark":        {func(m *disk.Mem) { must(t, m.Dir().Remove(wal.MarkName)) }, 5, 12},
-		"the identity":    {func(m *disk.Mem) { must(t, m.Flip(identityName, 40, 1)) }, 5, 12},
-		"a lost identity": {func(m *disk.Mem) { must(t, m.Dir().Remove(identityName)) }, 5, 12},
+		"the mark":        {func(m *simdisk.Mem) { must(t, m.Dir().Remove(wal.MarkName)) }, 5, 12},
+		"the identity":    {func(m *simdisk.Mem) { must(t, m.Flip(identityName, 40, 1)) }, 5, 12},
+		"a lost identity": {func(m *simdisk.Mem) { must(t, m.Dir().Remove(identityName)) }, 5, 12},
 	} {
 		m := survivorDisk(t)
 		c.damage(m)
-		m.SetHook(func(op disk.Op) error {
+		m.SetHook(func(op simdisk.Op) error {
 			if op.Kind.Changes() {
 				t.Errorf("%s: reading does %v", name, op)
 			}
@@ -235,7 +236,7 @@ func TestSalvage(t *testing.T) {
 			s.Snapshot.LastIncludedIndex != c.base {
 			t.Errorf("%s: %+v", name, s)
 		}
-		if origin, err := WriteRestored(disk.NewMem(1).Dir(), s.Source); origin.Position() != s.Last {
+		if origin, err := WriteRestored(simdisk.NewMem(1).Dir(), s.Source); origin.Position() != s.Last {
 			t.Errorf("%s: restored %v: %v", name, origin, err)
 		}
 	}
@@ -250,7 +251,7 @@ func TestRestoreRefuses(t *testing.T) {
 	if _, err := WriteRestored(member.Dir(), src); !errors.As(err, &occupied) {
 		t.Errorf("into a member's directory: %v", err)
 	}
-	m, broken := disk.NewMem(1), src
+	m, broken := simdisk.NewMem(1), src
 	broken.Entries = func(yield func(raft.Entry, error) bool) { yield(raft.Entry{}, io.ErrNoProgress) }
 	_, err := WriteRestored(m.Dir(), broken)
 	if names, _ := m.Dir().List(); !errors.Is(err, io.ErrNoProgress) || len(names) > 0 {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/snapshot"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -26,7 +27,7 @@ func metaOf(index raft.Index, term raft.Term) raft.SnapshotMeta {
 	return raft.SnapshotMeta{LastIncludedIndex: index, LastIncludedTerm: term, Members: members}
 }
 
-func open(t *testing.T, m *disk.Mem, salt uint64) (*Store, Restored) {
+func open(t *testing.T, m *simdisk.Mem, salt uint64) (*Store, Restored) {
 	t.Helper()
 	s, r, err := tryOpen(m, salt)
 	if err != nil {
@@ -35,7 +36,7 @@ func open(t *testing.T, m *disk.Mem, salt uint64) (*Store, Restored) {
 	return s, r
 }
 
-func tryOpen(m *disk.Mem, salt uint64) (*Store, Restored, error) {
+func tryOpen(m *simdisk.Mem, salt uint64) (*Store, Restored, error) {
 	return Open(m.Dir(), Identity{Node: 1},
 		Options{SegmentBytes: 16 << 10, InitialMembers: members, Salt: salt})
 }
@@ -85,7 +86,7 @@ func checkContent(r Restored) error {
 }
 
 func TestRestart(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, r := open(t, m, 1)
 	if fmt.Sprint(r.Raft.Snapshot.Members) != fmt.Sprint(members) || r.Snapshot != nil {
 		t.Fatalf("%+v", r)
@@ -120,7 +121,7 @@ func TestRestart(t *testing.T) {
 // Its term may be higher than that of the hard state.
 func TestUndecided(t *testing.T) {
 	for _, meta := range []raft.SnapshotMeta{metaOf(20, 9), metaOf(5, 2), metaOf(2, 1)} {
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		s, _ := open(t, m, 1)
 		must(t, s.Write(appendOf(1, 1, 6)))
 		saveSnapshot(t, s, meta.LastIncludedIndex, meta.LastIncludedTerm)
@@ -156,7 +157,7 @@ func TestUndecided(t *testing.T) {
 // it.
 func TestDamagedSnapshot(t *testing.T) {
 	for _, released := range []bool{false, true} {
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		s, _ := open(t, m, 1)
 		for i := range raft.Index(30) {
 			must(t, s.Write(appendOf(1, 10*i+1, 10)))
@@ -188,8 +189,8 @@ func TestDamagedSnapshot(t *testing.T) {
 
 // TestMissingPieces: the store does not open if durable data may be missing.
 func TestMissingPieces(t *testing.T) {
-	build := func() *disk.Mem {
-		m := disk.NewMem(1)
+	build := func() *simdisk.Mem {
+		m := simdisk.NewMem(1)
 		s, _ := open(t, m, 1)
 		for i := range raft.Index(10) {
 			must(t, s.Write(appendOf(1, 10*i+1, 10)))
@@ -221,7 +222,7 @@ func TestMissingPieces(t *testing.T) {
 // TestOldSnapshotsGo: the store keeps the newest snapshot, one older one if the log has the entries
 // after it, and those on which the engine has not decided.
 func TestOldSnapshotsGo(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	for i := range raft.Index(30) {
 		must(t, s.Write(appendOf(1, 10*i+1, 10)))
@@ -249,7 +250,7 @@ func TestOldSnapshotsGo(t *testing.T) {
 }
 
 func TestMistakes(t *testing.T) {
-	s, _ := open(t, disk.NewMem(1), 1)
+	s, _ := open(t, simdisk.NewMem(1), 1)
 	must(t, s.Write(appendOf(1, 1, 10)))
 	meta := metaOf(20, 2)
 	for claim, mistake := range map[string]func(){
@@ -270,7 +271,7 @@ func TestMistakes(t *testing.T) {
 }
 
 func TestForeignLog(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	must(t, s.Write(appendOf(1, 1, 1)))
 	must(t, s.Close())
@@ -283,15 +284,15 @@ func TestForeignLog(t *testing.T) {
 // TestSnapshotOutlivesItsLog: an older snapshot could not be removed. It is not used once the log
 // no longer has the entries after it.
 func TestSnapshotOutlivesItsLog(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	s, _ := open(t, m, 1)
 	for i := range raft.Index(30) {
 		must(t, s.Write(appendOf(1, 10*i+1, 10)))
 	}
 	saveSnapshot(t, s, 100, 1)
 	saveSnapshot(t, s, 200, 1)
-	m.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpRemove && snapshot.IsFile(op.Name) {
+	m.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpRemove && snapshot.IsFile(op.Name) {
 			return syscall.EIO
 		}
 		return nil
@@ -312,7 +313,7 @@ func TestSnapshotOutlivesItsLog(t *testing.T) {
 // life is a node's disk, and what it must still have.
 type life struct {
 	*rand.Rand
-	mem          *disk.Mem
+	mem          *simdisk.Mem
 	salt         uint64
 	term         raft.Term
 	acked, tried raft.Index // the last entry that was acknowledged, and the last that was attempted
@@ -416,7 +417,7 @@ func (l *life) receive(s *Store) error {
 }
 
 func newLife(seed uint64) *life {
-	return &life{Rand: rand.New(rand.NewPCG(seed, 2)), mem: disk.NewMem(seed)}
+	return &life{Rand: rand.New(rand.NewPCG(seed, 2)), mem: simdisk.NewMem(seed)}
 }
 
 // TestCrashAtEveryOperation crashes at every operation on identity, log and snapshots, from the
@@ -432,10 +433,10 @@ func TestCrashAtEveryOperation(t *testing.T) {
 			l := newLife(seed)
 			l.mem.Reseed(seed<<32 + uint64(n))
 			left := n
-			l.mem.SetHook(func(op disk.Op) error {
+			l.mem.SetHook(func(op simdisk.Op) error {
 				if op.Kind.Changes() {
 					if left--; left == 0 {
-						return disk.ErrCrashed
+						return simdisk.ErrCrashed
 					}
 				}
 				return nil
@@ -445,12 +446,12 @@ func TestCrashAtEveryOperation(t *testing.T) {
 				break
 			}
 			for range 3 {
-				if !errors.Is(err, disk.ErrCrashed) {
+				if !errors.Is(err, simdisk.ErrCrashed) {
 					t.Fatalf("seed %d, operation %d: %v", seed, n, err)
 				}
 				if err = l.run(10); err == nil {
 					l.mem.Crash()
-					err = disk.ErrCrashed
+					err = simdisk.ErrCrashed
 				}
 			}
 		}
@@ -464,18 +465,18 @@ func TestCrashLoop(t *testing.T) {
 		for boot := range 25 {
 			left := 1 + l.IntN(60)
 			kill := l.IntN(3) == 0
-			l.mem.SetHook(func(op disk.Op) error {
+			l.mem.SetHook(func(op simdisk.Op) error {
 				if !op.Kind.Changes() {
 					return nil
 				}
 				if left--; left == 0 && kill {
 					l.mem.Kill()
 				} else if left == 0 {
-					return disk.ErrCrashed
+					return simdisk.ErrCrashed
 				}
 				return nil
 			})
-			if err := l.run(40); err != nil && !errors.Is(err, disk.ErrCrashed) {
+			if err := l.run(40); err != nil && !errors.Is(err, simdisk.ErrCrashed) {
 				t.Fatalf("seed %d, start %d: %v", seed, boot, err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -17,14 +18,14 @@ import (
 // version1 returns the disk of a node that was killed while it worked, as an older program wrote
 // it: without a mark, and with groups that begin at any multiple of 512 bytes. It has 40 pushes,
 // from before and after a restart.
-func version1(t *testing.T) *disk.Mem {
+func version1(t *testing.T) *simdisk.Mem {
 	t.Helper()
 	file, err := os.Open("testdata/version1.tar.gz")
 	must(t, err)
 	defer file.Close()
 	zip, err := gzip.NewReader(file)
 	must(t, err)
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	for archive := tar.NewReader(zip); ; {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -44,7 +45,7 @@ func version1(t *testing.T) *disk.Mem {
 
 // goOn starts a node with that directory. It must have the 40 pushes, and the entries that this
 // test has written. Then it writes five more.
-func goOn(m *disk.Mem, salt uint64, acked *raft.Index) error {
+func goOn(m *simdisk.Mem, salt uint64, acked *raft.Index) error {
 	id, err := openMember(m.Dir())
 	if err != nil {
 		return err
@@ -89,10 +90,10 @@ func TestFromVersion1(t *testing.T) {
 		m.Reseed(uint64(n))
 		m.SetGarble(60)
 		left := n
-		m.SetHook(func(op disk.Op) error {
+		m.SetHook(func(op simdisk.Op) error {
 			if op.Kind.Changes() {
 				if left--; left == 0 {
-					return disk.ErrCrashed
+					return simdisk.ErrCrashed
 				}
 			}
 			return nil
@@ -107,12 +108,12 @@ func TestFromVersion1(t *testing.T) {
 		}
 		m.SetHook(nil)
 		for life := uint64(2); life < 5; life++ {
-			if !errors.Is(err, disk.ErrCrashed) {
+			if !errors.Is(err, simdisk.ErrCrashed) {
 				t.Fatalf("operation %d, life %d: %v", n, life, err)
 			}
 			if err = goOn(m, life, &acked); err == nil {
 				m.Crash()
-				err = disk.ErrCrashed
+				err = simdisk.ErrCrashed
 			}
 		}
 	}
@@ -139,11 +140,11 @@ func TestWhatMustBeThere(t *testing.T) {
 			names = names[:len(names)-1]
 		}
 		for _, name := range names {
-			for what, do := range map[string]func(*disk.Mem) error{
-				"gone":    func(c *disk.Mem) error { return c.Dir().Remove(name) },
-				"emptied": func(c *disk.Mem) error { return cut(c, name, 0) },
-				"halved":  func(c *disk.Mem) error { return cut(c, name, 2) },
-				"older":   func(c *disk.Mem) error { return putBack(c, older, name) },
+			for what, do := range map[string]func(*simdisk.Mem) error{
+				"gone":    func(c *simdisk.Mem) error { return c.Dir().Remove(name) },
+				"emptied": func(c *simdisk.Mem) error { return cut(c, name, 0) },
+				"halved":  func(c *simdisk.Mem) error { return cut(c, name, 2) },
+				"older":   func(c *simdisk.Mem) error { return putBack(c, older, name) },
 			} {
 				c := m.Clone()
 				must(t, do(c))
@@ -159,7 +160,7 @@ func TestWhatMustBeThere(t *testing.T) {
 }
 
 // cut shortens a file to a part of its length, which may be 0.
-func cut(m *disk.Mem, name string, part int64) error {
+func cut(m *simdisk.Mem, name string, part int64) error {
 	f, err := m.Dir().Open(name)
 	if err != nil {
 		return err
@@ -177,7 +178,7 @@ func cut(m *disk.Mem, name string, part int64) error {
 }
 
 // putBack replaces a file by the one on another disk, if that has it.
-func putBack(m, older *disk.Mem, name string) error {
+func putBack(m, older *simdisk.Mem, name string) error {
 	f, err := older.Dir().OpenRead(name)
 	if err != nil {
 		return nil

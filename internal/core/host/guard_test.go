@@ -7,8 +7,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -16,7 +16,7 @@ import (
 func follower(t *testing.T) *Host {
 	t.Helper()
 	members := raft.Members{Voters: []raft.NodeID{1, 2, 3}}
-	store, _, err := storage.Open(disk.NewMem(1).Dir(), storage.Identity{Node: 1},
+	store, _, err := storage.Open(simdisk.NewMem(1).Dir(), storage.Identity{Node: 1},
 		storage.Options{InitialMembers: members, SegmentBytes: 64 << 10})
 	if err == nil {
 		err = store.Prepare()

@@ -18,6 +18,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -83,7 +84,7 @@ func oldData() storage.Source {
 // simNode is a node of a simCluster, with a simulated disk. All but id and disk end with a crash.
 type simNode struct {
 	id   uint64
-	disk *disk.Mem
+	disk *simdisk.Mem
 	*simProcess
 }
 
@@ -115,7 +116,7 @@ const simEpoch = 1_800_000_000_000 // ms since 1970
 
 // try runs f, and ends the node's process if its disk crashes meanwhile.
 func (r *simCluster) try(n *simNode, f func() error) {
-	if err := f(); errors.Is(err, disk.ErrCrashed) {
+	if err := f(); errors.Is(err, simdisk.ErrCrashed) {
 		n.simProcess = nil
 	} else if err != nil {
 		r.Fatalf("node %d: %v", n.id, err)
@@ -409,15 +410,15 @@ func TestRestoredBootstrap(t *testing.T) {
 func (r *simCluster) prepare(size int) {
 	holder := r.random.IntN(size)
 	for i := range size {
-		n := &simNode{id: uint64(i + 1), disk: disk.NewMem(r.random.Uint64())}
+		n := &simNode{id: uint64(i + 1), disk: simdisk.NewMem(r.random.Uint64())}
 		if i == holder || r.random.IntN(5) == 0 {
 			if _, err := storage.WriteRestored(n.disk.Dir(), oldData()); err != nil {
 				r.Fatal(err)
 			}
 		}
-		n.disk.SetHook(func(op disk.Op) error {
+		n.disk.SetHook(func(op simdisk.Op) error {
 			if r.faults && op.Kind.Changes() && r.random.IntN(80) == 0 {
-				return disk.ErrCrashed
+				return simdisk.ErrCrashed
 			}
 			return nil
 		})

@@ -10,8 +10,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -49,7 +49,7 @@ func FuzzGrant(f *testing.F) {
 		if id.Node != was.Node || id.Incarnation != was.Incarnation || id.Boot <= was.Boot {
 			t.Errorf("%+v becomes %+v", was, id)
 		}
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		if err := storage.SaveIdentity(mem.Dir(), id); err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -149,7 +149,7 @@ func TestTypes(t *testing.T) {
 func TestStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := ofNode1()
-		d := f.Dir(disk.NewMem(1).Dir())
+		d := f.Dir(simdisk.NewMem(1).Dir())
 		file, err := d.Create("a")
 		if err != nil {
 			t.Fatal(err)

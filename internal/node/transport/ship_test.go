@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -28,7 +28,7 @@ type shelf struct {
 
 func newShelf(t testing.TB, node uint64) *shelf {
 	t.Helper()
-	s, _, err := storage.Open(disk.NewMem(node).Dir(), storage.Identity{Node: node},
+	s, _, err := storage.Open(simdisk.NewMem(node).Dir(), storage.Identity{Node: node},
 		storage.Options{InitialMembers: raft.Members{Voters: []raft.NodeID{1, 2}}})
 	if err != nil {
 		t.Fatal(err)

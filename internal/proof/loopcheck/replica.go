@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/service/diskstate"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // replica is one copy of the program's state. It does to the program's loop what a node would do.
@@ -27,7 +27,7 @@ type replica struct {
 
 	// What a node would have in its data directory.
 	incarnation int
-	journal     *disk.Mem
+	journal     *simdisk.Mem
 	base        snapshot // the snapshot that was restored last
 
 	applied int // how many commands the machine has applied
@@ -55,7 +55,7 @@ func (r *replica) wipe() {
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		r.fail("CheckLoop cannot create a directory", err)
 	}
-	r.journal = disk.NewMem(0)
+	r.journal = simdisk.NewMem(0)
 	r.base = snapshot{}
 	r.durable = 0
 }
@@ -238,7 +238,7 @@ func (r *replica) restore(s snapshot) {
 	}
 	if r.disk != nil { // a new incarnation makes the machine disregard the stored position
 		r.incarnation++
-		r.journal = disk.NewMem(0)
+		r.journal = simdisk.NewMem(0)
 		if err := r.disk.Open(r.journal.Dir(), "cluster", strconv.Itoa(r.incarnation)); err != nil {
 			r.fail("CheckLoop cannot open its journal", err)
 		}

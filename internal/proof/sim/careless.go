@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -83,7 +83,7 @@ func (w *world) startLater(h *server, delay int64) {
 func (w *world) wipeFounder(h *server) {
 	w.trace.line(h, "its data directory is wiped")
 	h.crash(pick(&w.careless.random, lifeKilled, lifePower))
-	h.use(disk.NewMem(w.random.next()), &record{node: h.id})
+	h.use(simdisk.NewMem(w.random.next()), &record{node: h.id})
 }
 
 // double adds a machine with the ID and the flags of a founder.

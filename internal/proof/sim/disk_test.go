@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
@@ -151,7 +151,7 @@ func inParallel(n int, f func(i int)) {
 }
 
 // lastRecord is the log file written last, and where its last record ends.
-func lastRecord(t *testing.T, m *disk.Mem) (name string, end int64) {
+func lastRecord(t *testing.T, m *simdisk.Mem) (name string, end int64) {
 	t.Helper()
 	_, err := wal.Scan(m.Dir(), func(r wal.Record) {
 		name, end = r.File, r.Offset+r.Length

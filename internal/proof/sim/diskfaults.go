@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"github.com/drystone-store/drystone/internal/core/host"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -56,9 +57,9 @@ func (h *server) struck(err error) bool {
 	all := h.mem.Struck()
 	for _, s := range all {
 		switch {
-		case s.Fault == disk.SyncFails:
+		case s.Fault == simdisk.SyncFails:
 			h.world.reach(markSyncStopped)
-		case s.Fault == disk.WriteShort:
+		case s.Fault == simdisk.WriteShort:
 			h.world.reach(markShortWrite)
 		case h.store == nil:
 			h.world.reach(markUnread)
@@ -74,7 +75,7 @@ func (w *world) mayNotRead(h *server) {
 	if !w.healing && w.plan.every[faultReadError] > 0 && w.random.below(8) == 0 &&
 		w.strikes(faultNames[faultReadError]) {
 		w.faults[faultReadError]++
-		h.mem.Arm(disk.ReadFails, "")
+		h.mem.Arm(simdisk.ReadFails, "")
 	}
 }
 

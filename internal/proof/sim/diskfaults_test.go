@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 )
 
 // TestDiskFaults lets the disk of one node of three fail once, or fill up, at many moments of a
@@ -15,9 +15,9 @@ func TestDiskFaults(t *testing.T) {
 		strike func(h *server)
 		then   mark
 	}{
-		"sync":  {func(h *server) { h.mem.Arm(disk.SyncFails, "") }, markSyncStopped},
-		"write": {func(h *server) { h.mem.Arm(disk.WriteShort, "") }, markShortWrite},
-		"read":  {func(h *server) { h.crash(lifePower); h.mem.Arm(disk.ReadFails, "") }, markUnread},
+		"sync":  {func(h *server) { h.mem.Arm(simdisk.SyncFails, "") }, markSyncStopped},
+		"write": {func(h *server) { h.mem.Arm(simdisk.WriteShort, "") }, markShortWrite},
+		"read":  {func(h *server) { h.crash(lifePower); h.mem.Arm(simdisk.ReadFails, "") }, markUnread},
 		"full":  {func(h *server) { h.fill() }, markFull},
 	} {
 		var reached atomic.Uint64

@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"github.com/drystone-store/drystone/internal/core/wire"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 )
 
 // directory is a disk with a node's data directory, and what the checker knows of that.
 type directory struct {
-	mem    *disk.Mem
+	mem    *simdisk.Mem
 	record *record
 }
 
@@ -20,7 +20,7 @@ type disks struct {
 	shelf   *directory // the true one, while another one is mounted
 	started bool       // since
 
-	copy     *disk.Mem // of the true one, long ago; nil: there is none
+	copy     *simdisk.Mem // of the true one, long ago; nil: there is none
 	copyBoot uint64
 	alone    bool // by the copy's log it decides alone
 }
@@ -43,14 +43,14 @@ func (h *server) copies() {
 }
 
 // use gives a machine that is down another directory.
-func (h *server) use(m *disk.Mem, r *record) {
+func (h *server) use(m *simdisk.Mem, r *record) {
 	m.SetHook(h.onDiskOp)
 	h.id = r.node
 	h.directory, h.changes, h.crashAt = directory{m, r}, 0, 0
 }
 
 // mount crashes a machine and gives it another directory; the one it had goes onto the shelf.
-func (h *server) mount(m *disk.Mem, r *record) {
+func (h *server) mount(m *simdisk.Mem, r *record) {
 	h.crash(lifePower)
 	if h.disks.shelf == nil {
 		h.mem.SetQuota(0)
@@ -70,7 +70,7 @@ func (w *world) wipe(h *server) {
 	}
 	w.faults[faultWipe]++
 	w.trace.line(h, "its data directory is wiped")
-	h.mount(disk.NewMem(w.random.next()), &record{node: h.id})
+	h.mount(simdisk.NewMem(w.random.next()), &record{node: h.id})
 	if !h.isRival() {
 		h.founders = nil // its program calls Node.Bootstrap only for its first directory
 	}

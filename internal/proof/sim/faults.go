@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -107,11 +107,11 @@ func (w *world) strike(f fault, h *server) {
 	case faultDiskOp:
 		h.crashAt = h.changes + 1 + uint64(w.random.below(20))
 	case faultSyncError:
-		h.mem.Arm(disk.SyncFails, "")
+		h.mem.Arm(simdisk.SyncFails, "")
 	case faultShortWrite:
-		h.mem.Arm(disk.WriteShort, "")
+		h.mem.Arm(simdisk.WriteShort, "")
 	case faultReadError:
-		h.mem.Arm(disk.ReadFails, "")
+		h.mem.Arm(simdisk.ReadFails, "")
 	case faultFull:
 		h.fill()
 	case faultRot:
@@ -215,7 +215,7 @@ func (w *world) reset(h *server) {
 
 // onDiskOp is called before every disk operation of this host. It ends the host's life in the
 // midst of the planned one.
-func (h *server) onDiskOp(op disk.Op) error {
+func (h *server) onDiskOp(op simdisk.Op) error {
 	w := h.world
 	if h.dying || !h.up || !op.Kind.Changes() {
 		return nil
@@ -228,5 +228,5 @@ func (h *server) onDiskOp(op disk.Op) error {
 	h.dying = true
 	w.trace.line(h, "power lost in %v", op)
 	w.reach(markDiskOp)
-	return disk.ErrCrashed
+	return simdisk.ErrCrashed
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -114,7 +114,7 @@ func (w *world) newHost(id raft.NodeID) *server {
 	h.knows = w.program(h.index)
 	w.hosts = append(w.hosts, h)
 	h.drawNaming()
-	h.use(disk.NewMem(w.random.next()), &record{node: h.id})
+	h.use(simdisk.NewMem(w.random.next()), &record{node: h.id})
 	return h
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/members"
 	"github.com/drystone-store/drystone/internal/core/membership"
 	"github.com/drystone-store/drystone/internal/core/wire"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
@@ -137,8 +138,8 @@ func (h *server) isRepairing() bool {
 
 // mayChange fails the run if a quarantined node changes a file before it has begun to discard its
 // directory. A sync is allowed.
-func (h *server) mayChange(op disk.Op) {
-	if h.quarantined && !h.record.discarded && op.Kind != disk.OpDatasync {
+func (h *server) mayChange(op simdisk.Op) {
+	if h.quarantined && !h.record.discarded && op.Kind != simdisk.OpDatasync {
 		h.fail(safeRepair, "changes a file while it is quarantined: %v", op)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
@@ -17,8 +18,8 @@ import (
 // reached, or that another one reached instead of its own, or whole files. The next start finds it.
 type rot struct {
 	places   []disk.Place
-	whole    *disk.Mem     // the disk before
-	loss     disk.Loss     // what need not be found any more
+	whole    *simdisk.Mem  // the disk before
+	loss     simdisk.Loss  // what need not be found any more
 	last     raft.Position // of that, as far as it was acknowledged; term 0: a snapshot stands for it
 	refused  bool          // a start has refused the directory for it
 	foreseen bool          // and somebody is about to see to it
@@ -27,7 +28,7 @@ type rot struct {
 // spoil has draw change a machine's disk at rest; it loses power first if it runs. draw says where,
 // and whether that must be noticed. What an atlas leaves unprotected is not done.
 func (w *world) spoil(f fault, h *server,
-	draw func(*server, *disk.Mem) (at []disk.Place, noticed bool)) {
+	draw func(*server, *simdisk.Mem) (at []disk.Place, noticed bool)) {
 	r := h.record
 	if r.rot != nil || r.short.Index > 0 || r.rolledBack || r.discarded || h.gone ||
 		r.cluster == "" || !w.founded() {
@@ -37,12 +38,12 @@ func (w *world) spoil(f fault, h *server,
 	whole.Crash() // as the disk itself will be
 	spoilt := whole.Clone()
 	places, noticed := draw(h, spoilt)
-	loss, err := disk.Loss{First: 1}, error(nil)
+	loss, err := simdisk.Loss{First: 1}, error(nil)
 	if !noticed {
-		loss, err = storage.LossAt(whole.Dir(), 0, places...)
+		loss, err = lossAt(whole.Dir(), places)
 	}
 	h.checkNoticedAfterStop(places, loss)
-	if err != nil || len(places) == 0 || w.owed(r, loss) == disk.Unprotected {
+	if err != nil || len(places) == 0 || w.owed(r, loss) == simdisk.Unprotected {
 		return
 	}
 	w.faults[f]++
@@ -62,7 +63,7 @@ func (w *world) spoil(f fault, h *server,
 
 // checkNoticedAfterStop checks that damage cannot remove writes unnoticed from the directory of a
 // node that has stopped cleanly, unless the log's mark is damaged too.
-func (h *server) checkNoticedAfterStop(places []disk.Place, loss disk.Loss) {
+func (h *server) checkNoticedAfterStop(places []disk.Place, loss simdisk.Loss) {
 	isMark := func(p disk.Place) bool { return p.File == wal.MarkName }
 	if !h.record.isClosed || slices.ContainsFunc(places, isMark) {
 		return
@@ -79,7 +80,7 @@ var markRotAfterStop = newMark("rot after a stop") // the node had stopped clean
 const sectorBytes = 4096
 
 // scratches changes one place of a disk, most often, or two.
-func (w *world) scratches(_ *server, m *disk.Mem) (all []disk.Place, noticed bool) {
+func (w *world) scratches(_ *server, m *simdisk.Mem) (all []disk.Place, noticed bool) {
 	r := &w.random
 	names, _ := m.Dir().List()
 	others := slices.DeleteFunc(slices.Clone(names), wal.IsFile)
@@ -109,7 +110,7 @@ func (w *world) scratches(_ *server, m *disk.Mem) (all []disk.Place, noticed boo
 
 // scratch changes one bit somewhere in a place, or the sector around it, perhaps to one of another
 // file. A place without a length is its whole file.
-func (w *world) scratch(m *disk.Mem, p disk.Place, other []byte) (at disk.Place, changed bool) {
+func (w *world) scratch(m *simdisk.Mem, p disk.Place, other []byte) (at disk.Place, changed bool) {
 	r, was := &w.random, m.Content(p.File)
 	size := int64(len(was))
 	if p.Length == 0 {
@@ -142,8 +143,8 @@ func (w *world) scratch(m *disk.Mem, p disk.Place, other []byte) (at disk.Place,
 
 // owed is what the cluster owes its clients once a directory has lost something: the worst by all
 // the configurations that any log has in force.
-func (w *world) owed(r *record, l disk.Loss) disk.Promise {
-	owed := disk.Survives
+func (w *world) owed(r *record, l simdisk.Loss) simdisk.Promise {
+	owed := simdisk.Survives
 	for _, f := range w.inForceAt(w.hosts) {
 		for _, voters := range [][]raft.NodeID{f.Voters, f.Next} {
 			if len(voters) > 0 {
@@ -156,8 +157,8 @@ func (w *world) owed(r *record, l disk.Loss) disk.Promise {
 
 // owedBy is that by the voters of one majority.
 func (w *world) owedBy(f *configuration, voters []raft.NodeID, of *record,
-	l disk.Loss) disk.Promise {
-	atlas := disk.NewAtlas(len(voters))
+	l simdisk.Loss) simdisk.Promise {
+	atlas := simdisk.NewAtlas(len(voters))
 	l.Voter = -1
 	for v, id := range voters {
 		r := w.check.directory(f, id)
@@ -175,7 +176,7 @@ func (w *world) owedBy(f *configuration, voters []raft.NodeID, of *record,
 		}
 		there := func(h *server) bool { return h.record == r && !h.gone }
 		if r == nil || !slices.ContainsFunc(w.hosts, there) {
-			atlas.Note(disk.Loss{Voter: v, Silent: l.Silent, First: l.First, Last: l.Last})
+			atlas.Note(simdisk.Loss{Voter: v, Silent: l.Silent, First: l.First, Last: l.Last})
 		} else if r.rot != nil {
 			lost := r.rot.loss
 			lost.Voter = v
@@ -186,9 +187,9 @@ func (w *world) owedBy(f *configuration, voters []raft.NodeID, of *record,
 	case l.Voter >= 0:
 		return atlas.Judge(l)
 	case l.Silent:
-		return disk.Unprotected // it may become a voter on the strength of what it had
+		return simdisk.Unprotected // it may become a voter on the strength of what it had
 	}
-	return disk.Survives
+	return simdisk.Survives
 }
 
 // refusesRot says whether a start may be refused for damage, in words that name the file.
@@ -347,4 +348,13 @@ func (w *world) handOver(h *server) {
 			return
 		}
 	}
+}
+
+// lossAt returns what damage to these places may remove from a directory. The records of the loss
+// are indexes of the log. The directory must be valid, and is not changed.
+func lossAt(dir disk.Dir, places []disk.Place) (simdisk.Loss, error) {
+	e, err := wal.FindExposed(dir, places...)
+	return simdisk.Loss{
+		Silent: e.Groups > 0, First: uint64(e.First), Last: uint64(e.Last), Vote: e.Hard,
+	}, err
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
@@ -136,7 +137,7 @@ func TestRotAfterCleanStop(t *testing.T) {
 			h.stop()
 		})
 		w.always(4*second, func() {
-			w.spoil(faultRot, h, func(_ *server, m *disk.Mem) ([]disk.Place, bool) {
+			w.spoil(faultRot, h, func(_ *server, m *simdisk.Mem) ([]disk.Place, bool) {
 				name, end := lastRecord(t, m)
 				if err := m.Flip(name, end-1, 1); err != nil {
 					t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 	"github.com/drystone-store/drystone/raft"
@@ -54,11 +55,11 @@ var steps = []rule{
 		s.world.trace.line(h, "the disk hangs")
 	})},
 	{"unread NODES", each("up", func(_ *story, h *server, _ *line) {
-		h.mem.Arm(disk.ReadFails, "snap-")
+		h.mem.Arm(simdisk.ReadFails, "snap-")
 	})},
 	{"wipe NODES", each("down", func(s *story, h *server, _ *line) {
 		s.world.trace.line(h, "its data directory is wiped")
-		h.mount(disk.NewMem(s.world.random.next()), &record{node: h.id})
+		h.mount(simdisk.NewMem(s.world.random.next()), &record{node: h.id})
 	})},
 	{"tear NODE 1..4096", each("down", (*story).tear)},
 	{"rot NODES", each("down", (*story).rot)},

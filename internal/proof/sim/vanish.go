@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/storage/wal"
 )
@@ -10,7 +11,7 @@ import (
 // takes takes files from a disk as a whole, as somebody does who needs room, or a repair of the
 // file system: they are deleted, emptied or cut, or an older copy takes the place of one. What is
 // gone must be noticed, so an atlas is only asked about what an older copy lacks.
-func (w *world) takes(h *server, m *disk.Mem) (all []disk.Place, noticed bool) {
+func (w *world) takes(h *server, m *simdisk.Mem) (all []disk.Place, noticed bool) {
 	r := &w.random
 	names, _ := m.Dir().List()
 	segments := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -52,7 +53,7 @@ func (w *world) takes(h *server, m *disk.Mem) (all []disk.Place, noticed bool) {
 }
 
 // older gives a file the content that it had long ago, and says from where on that is another one.
-func older(m *disk.Mem, name string, then []byte) []disk.Place {
+func older(m *simdisk.Mem, name string, then []byte) []disk.Place {
 	now, first := m.Content(name), 0
 	for first < min(len(now), len(then)) && now[first] == then[first] {
 		first++

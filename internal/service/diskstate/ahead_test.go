@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 )
 
 // replayOf returns the replay of a log that has a snapshot at an op, unless that is 0, and commands
@@ -34,7 +34,7 @@ func replayOf(snapshot, last uint64, err error) func(statemachine.Machine) error
 }
 
 func TestCheckLog(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	apply(p.start(t, files.Dir(), "one"), 1, 30)
 	errUnreadable := errors.New("an entry is unreadable")
 	for _, test := range []struct {
@@ -62,7 +62,7 @@ func TestCheckLog(t *testing.T) {
 	} {
 		dir := files.Dir()
 		if test.lacksJournal {
-			dir = disk.NewMem(1).Dir()
+			dir = simdisk.NewMem(1).Dir()
 		}
 		replay := replayOf(test.snapshot, test.last, test.failure)
 		if err := p.start(t, dir, test.incarnation).CheckLog(test.recovered, replay); err != test.want {
@@ -76,7 +76,7 @@ func TestCheckLog(t *testing.T) {
 
 // The log of a recovered cluster begins with a whole snapshot, and lacks the last commands.
 func TestRecoveryKeepsStateAheadOfWholeSnapshot(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	apply(m, 1, 10)
 	whole := content(t, m.Snapshot())
@@ -91,11 +91,11 @@ func TestRecoveryKeepsStateAheadOfWholeSnapshot(t *testing.T) {
 
 // The loop of program takes an error of Restore for the end of the stream.
 func TestFailedRestoreIsRepeated(t *testing.T) {
-	source := (&program{}).start(t, disk.NewMem(1).Dir(), "source")
+	source := (&program{}).start(t, simdisk.NewMem(1).Dir(), "source")
 	apply(source, 1, 10)
 	whole := content(t, source.Snapshot())
 
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	cut := io.MultiReader(bytes.NewReader(whole[:12]), iotest.ErrReader(errCrash))
 	if err := p.start(t, files.Dir(), "one").RestoreAt(10, cut, false); !errors.Is(err, errCrash) {
 		t.Fatalf("the restore has returned %v", err)

@@ -11,8 +11,8 @@ import (
 	"testing/iotest"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/service/application"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // panicOf calls a function, and returns its panic, with which a machine stops the node.
@@ -23,8 +23,8 @@ func panicOf(f func()) (cause any) {
 }
 
 // failOnce makes the nth operation of a disk fail, and returns whether that has happened.
-func failOnce(files *disk.Mem, n int) (hasFailed func() bool) {
-	files.SetHook(func(disk.Op) error {
+func failOnce(files *simdisk.Mem, n int) (hasFailed func() bool) {
+	files.SetHook(func(simdisk.Op) error {
 		n--
 		if n == 0 {
 			return errCrash
@@ -36,14 +36,14 @@ func failOnce(files *disk.Mem, n int) (hasFailed func() bool) {
 
 // wholeState returns a snapshot with the state after some commands.
 func wholeState(t *testing.T, commands uint64) []byte {
-	source := (&program{}).start(t, disk.NewMem(1).Dir(), "source")
+	source := (&program{}).start(t, simdisk.NewMem(1).Dir(), "source")
 	apply(source, 1, commands)
 	return content(t, source.Snapshot())
 }
 
 // A start that overlooked a file would erase a good state, or keep an incomplete one.
 func TestOpenReportsEachReadError(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	apply(p.start(t, files.Dir(), "one"), 1, 30)
 	for n := 1; ; n++ {
 		hasFailed := failOnce(files, n)
@@ -65,7 +65,7 @@ func TestRestoreReportsEachDiskError(t *testing.T) {
 		"empty":    func(m *Machine) any { return panicOf(m.Flush) },
 	} {
 		for n := 1; ; n++ {
-			p, files := &program{}, disk.NewMem(1)
+			p, files := &program{}, simdisk.NewMem(1)
 			apply(p.start(t, files.Dir(), "one"), 1, 10)
 			m := p.start(t, files.Dir(), "two")
 			hasFailed := failOnce(files, n)
@@ -85,7 +85,7 @@ func TestFailedRestoreIsRepeatedWithoutRestart(t *testing.T) {
 	whole := wholeState(t, 10)
 	for _, size := range []int{4, 12} {
 		p := &program{}
-		m := p.start(t, disk.NewMem(1).Dir(), "one")
+		m := p.start(t, simdisk.NewMem(1).Dir(), "one")
 		cut := io.MultiReader(bytes.NewReader(whole[:size]), iotest.ErrReader(errCrash))
 		if err := m.RestoreAt(10, cut, false); !errors.Is(err, errCrash) {
 			t.Errorf("the restore of %d bytes has returned %v", size, err)
@@ -98,7 +98,7 @@ func TestFailedRestoreIsRepeatedWithoutRestart(t *testing.T) {
 
 func TestSnapshotWithoutHashErasesNothing(t *testing.T) {
 	p := &program{}
-	m := p.start(t, disk.NewMem(1).Dir(), "one")
+	m := p.start(t, simdisk.NewMem(1).Dir(), "one")
 	apply(m, 1, 3)
 	err := m.RestoreAt(10, bytes.NewReader(make([]byte, 7)), false)
 	if err == nil || len(p.committed) != 3 {
@@ -146,7 +146,7 @@ func TestUncommittedStateStopsTheNode(t *testing.T) {
 	} {
 		p := &forgetful{}
 		m, _ := New(p, nil, nil)
-		if err := m.Open(disk.NewMem(1).Dir(), "cluster", "one"); err != nil {
+		if err := m.Open(simdisk.NewMem(1).Dir(), "cluster", "one"); err != nil {
 			t.Fatal(err)
 		}
 		apply(m, 1, 1)
@@ -159,11 +159,11 @@ func TestUncommittedStateStopsTheNode(t *testing.T) {
 // After a repair, the machine is opened again, and has nothing of the directory before.
 func TestOpenAgainBeginsAnew(t *testing.T) {
 	p := &program{}
-	m := p.start(t, disk.NewMem(1).Dir(), "one")
+	m := p.start(t, simdisk.NewMem(1).Dir(), "one")
 	apply(m, 1, 5)
 	hash := m.Hash()
 	apply(m, 6, 30)
-	if err := m.Open(disk.NewMem(1).Dir(), "cluster", "two"); err != nil {
+	if err := m.Open(simdisk.NewMem(1).Dir(), "cluster", "two"); err != nil {
 		t.Fatal(err)
 	}
 	apply(m, 1, 5)
@@ -180,7 +180,7 @@ func TestForeignStateIsNeverUsed(t *testing.T) {
 		"Snapshot":  func(m *Machine) { m.Snapshot() },
 		"Reference": func(m *Machine) { m.Reference() },
 	} {
-		p, files := &program{}, disk.NewMem(1)
+		p, files := &program{}, simdisk.NewMem(1)
 		apply(p.start(t, files.Dir(), "one"), 1, 10)
 		use(p.start(t, files.Dir(), "two"))
 		if len(p.committed) != 0 {
@@ -192,7 +192,7 @@ func TestForeignStateIsNeverUsed(t *testing.T) {
 // A reference names the op that the node has applied, which a database must have at least. The hash
 // of the results goes on from the snapshot.
 func TestReferenceRefusesOlderState(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	apply(m, 1, 9)
 	older := *p
@@ -218,7 +218,7 @@ func TestReferenceRefusesOlderState(t *testing.T) {
 
 // A replay must not invent the reply to a command that the program has never had.
 func TestReplayWithoutReplyStopsTheNode(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	apply(p.start(t, files.Dir(), "one"), 2, 2)
 	m := p.start(t, files.Dir(), "one")
 	if panicOf(func() { apply(m, 1, 1) }) == nil {
@@ -252,7 +252,7 @@ func TestPositionOfLaterFormatIsRefused(t *testing.T) {
 // A recovery needs only the replies after its snapshot. Its exception for the old cluster's state
 // ends with a repair, because the leader's commands differ from those that this state has.
 func TestRecoveredStateIsKeptUntilRepair(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	whole := wholeState(t, 10)
 	if err := m.RestoreAt(10, bytes.NewReader(whole), false); err != nil {
@@ -272,7 +272,7 @@ func TestRecoveredStateIsKeptUntilRepair(t *testing.T) {
 
 // The size of a reply decides whether later requests are refused, and so which op the log ends at.
 func TestCheckLogReplaysTheReplies(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	apply(p.start(t, files.Dir(), "one"), 1, 30)
 	err := p.start(t, files.Dir(), "one").CheckLog("", func(m statemachine.Machine) error {
 		for op := 1; op <= 30; op++ {
@@ -290,10 +290,10 @@ func TestCheckLogReplaysTheReplies(t *testing.T) {
 
 // A reference vouches for a marked position only until another Restore has changed the state.
 func TestReferenceRefusesStateOfFailedRestore(t *testing.T) {
-	source := (&program{}).start(t, disk.NewMem(1).Dir(), "one")
+	source := (&program{}).start(t, simdisk.NewMem(1).Dir(), "one")
 	apply(source, 1, 10)
 	whole, reference := content(t, source.Snapshot()), content(t, source.Reference())
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	var m *Machine
 	for range 2 {
 		m = p.start(t, files.Dir(), "one")

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage"
-	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // applyLog applies each byte of log after the first skipped ones as a command. It leaves a gap
@@ -44,7 +44,7 @@ func TestCheckLogComparesHistories(t *testing.T) {
 		{name: "other without replies", database: long + "a", log: long + "Xb", lacksJournal: true,
 			want: ErrOtherHistory},
 	} {
-		source := (&program{}).start(t, disk.NewMem(1).Dir(), "one")
+		source := (&program{}).start(t, simdisk.NewMem(1).Dir(), "one")
 		applyLog(source, test.log[:test.snapshot], 0)
 		reference := content(t, source.Reference())
 		replay := func(m statemachine.Machine) error {
@@ -61,10 +61,10 @@ func TestCheckLogComparesHistories(t *testing.T) {
 				return nil
 			}
 		}
-		p, dir := &program{}, disk.NewMem(1).Dir()
+		p, dir := &program{}, simdisk.NewMem(1).Dir()
 		applyLog(p.start(t, dir, "one"), test.database, 0)
 		if test.lacksJournal {
-			dir = disk.NewMem(1).Dir()
+			dir = simdisk.NewMem(1).Dir()
 		}
 		for incarnation, recovered := range map[string]string{"one": "", "two": "cluster"} {
 			if err := p.start(t, dir, incarnation).CheckLog(recovered, replay); !errors.Is(err, test.want) {
@@ -78,10 +78,10 @@ func TestCheckLogRefusesFormerOwners(t *testing.T) {
 	p := &program{}
 	const current = maxFormerOwners + 1
 	for owner := range current + 1 {
-		apply(p.start(t, disk.NewMem(1).Dir(), fmt.Sprint(owner)), 1, 1)
+		apply(p.start(t, simdisk.NewMem(1).Dir(), fmt.Sprint(owner)), 1, 1)
 	}
 	for owner := range current + 2 {
-		err := p.start(t, disk.NewMem(1).Dir(), fmt.Sprint(owner)).CheckLog("", func(
+		err := p.start(t, simdisk.NewMem(1).Dir(), fmt.Sprint(owner)).CheckLog("", func(
 			m statemachine.Machine,
 		) error {
 			m.Apply(&statemachine.Context{Op: 1}, []byte("x"))
@@ -120,7 +120,7 @@ func TestHistoryIsHarmlessAsReply(t *testing.T) {
 
 // Cluster a was restored as b into a new database, and b was recovered as c.
 func TestEveryOriginPrecedesThePosition(t *testing.T) {
-	m := (&program{}).start(t, disk.NewMem(1).Dir(), "new")
+	m := (&program{}).start(t, simdisk.NewMem(1).Dir(), "new")
 	m.at = position{owner: "b/one", history: &history{ancestry: ancestry{origin: hashName("a")}}}
 	if err := m.loadAncestry("c"); err != nil {
 		t.Fatal(err)

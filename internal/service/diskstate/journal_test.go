@@ -8,12 +8,13 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // The journal shares its directory with the log.
 func TestJournalRemovesOnlyItsClosedSegments(t *testing.T) {
-	dir := disk.NewMem(1).Dir()
+	dir := simdisk.NewMem(1).Dir()
 	if _, err := dir.Create("other"); err != nil {
 		t.Fatal(err)
 	}
@@ -35,11 +36,11 @@ func TestJournalRemovesOnlyItsClosedSegments(t *testing.T) {
 // The disk is full at one operation of the journal. The replies that follow survive a power cut.
 func TestJournalGoesOnAfterFullDisk(t *testing.T) {
 	for seed := range uint64(64) {
-		p, files := &program{}, disk.NewMem(seed)
+		p, files := &program{}, simdisk.NewMem(seed)
 		m := p.start(t, files.Dir(), "one")
 		m.Flush()
 		failing := files.Ops() + 1 + seed%8
-		files.SetHook(func(op disk.Op) error {
+		files.SetHook(func(op simdisk.Op) error {
 			if op.N == failing {
 				return syscall.ENOSPC
 			}
@@ -56,7 +57,7 @@ func TestJournalGoesOnAfterFullDisk(t *testing.T) {
 
 // A start falls back to the snapshot before the newest, if that is damaged.
 func TestJournalServesTheTwoNewestSnapshots(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	var references [][]byte
 	for op := uint64(10); op <= 30; op += 10 {
@@ -87,7 +88,7 @@ func (d sizeless) OpenRead(name string) (disk.File, error) {
 func (sizelessFile) Size() (int64, error) { return 0, errCrash }
 
 func TestJournalOfUnknownSizeIsNotEmpty(t *testing.T) {
-	files := disk.NewMem(1)
+	files := simdisk.NewMem(1)
 	apply((&program{}).start(t, files.Dir(), "one"), 1, 10)
 	if _, err := openJournal(sizeless{files.Dir()}, records{}); !errors.Is(err, errCrash) {
 		t.Errorf("the journal has opened with %v", err)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/service/application"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
@@ -94,7 +95,7 @@ func TestPowerCuts(t *testing.T) {
 		log[i] = byte(i)
 	}
 	for seed := range uint64(200) {
-		random, files := rand.New(rand.NewPCG(seed, 0)), disk.NewMem(seed)
+		random, files := rand.New(rand.NewPCG(seed, 0)), simdisk.NewMem(seed)
 		p := &program{commitsEach: seed%2 == 0, crashes: func() bool { return random.IntN(30) == 0 }}
 		var reference []byte
 		saved, done := 0, false
@@ -111,7 +112,7 @@ func TestPowerCuts(t *testing.T) {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 			}
-			files.SetHook(func(disk.Op) error {
+			files.SetHook(func(simdisk.Op) error {
 				if random.IntN(40) == 0 {
 					return errCrash
 				}
@@ -159,7 +160,7 @@ func apply(m *Machine, from, to uint64) {
 }
 
 func TestPositionsThatDoNotFit(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	apply(m, 1, 10)
 	whole, reference := content(t, m.Snapshot()), content(t, m.Reference())
@@ -193,10 +194,10 @@ func TestPositionsThatDoNotFit(t *testing.T) {
 
 // On a full disk, the replies stay in the position.
 func TestFullDisk(t *testing.T) {
-	p, files := &program{}, disk.NewMem(1)
+	p, files := &program{}, simdisk.NewMem(1)
 	m := p.start(t, files.Dir(), "one")
 	apply(m, 1, 10)
-	files.SetHook(func(disk.Op) error { return &disk.FullError{} })
+	files.SetHook(func(simdisk.Op) error { return &disk.FullError{} })
 	apply(m, 11, 30)
 	files.SetHook(nil)
 	again := p.start(t, files.Dir(), "one")
@@ -208,7 +209,7 @@ func TestFullDisk(t *testing.T) {
 // The function of a view is called once, whether the snapshot is written, replaced or dropped.
 func TestViewsAreReleased(t *testing.T) {
 	p := &program{}
-	m := p.start(t, disk.NewMem(1).Dir(), "one")
+	m := p.start(t, simdisk.NewMem(1).Dir(), "one")
 	written, replaced := m.Snapshot(), m.Snapshot()
 	whole := content(t, written)
 	if err := m.RestoreAt(5, bytes.NewReader(whole), false); err != nil || p.released != 2 {

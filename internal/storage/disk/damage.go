@@ -29,3 +29,12 @@ func Missing(name string, err error) error {
 	}
 	return err
 }
+
+// Place is a part of a file.
+type Place struct {
+	File   string
+	Offset int64
+	Length int64
+}
+
+func (p Place) String() string { return fmt.Sprintf("%s [%d:+%d]", p.File, p.Offset, p.Length) }

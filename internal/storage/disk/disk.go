@@ -1,10 +1,8 @@
 // Package disk is the file system as package storage needs it: a flat directory whose entries are
 // durable only after Sync, and files whose content is durable only after Datasync.
 //
-// There are two implementations: OS, the real one, and Mem, which the simulator uses. Mem loses
-// what was not synced. A running node uses the real one as an Owned, which notices deleted files.
-//
-// The simulator triggers that loss with a simulated power failure (mem.go: Crash).
+// OS is the real implementation. A running node uses it as an Owned, which notices deleted files.
+// Package simdisk has the simulated one, which loses what was not synced.
 package disk
 
 import "io"

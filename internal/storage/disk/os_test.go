@@ -56,39 +56,6 @@ func TestOS(t *testing.T) {
 	}
 }
 
-func TestNamesHaveNoSeparator(t *testing.T) {
-	d, err := OS(t.TempDir())
-	check(t, err)
-	for _, dir := range []Dir{d, NewMem(1).Dir()} {
-		func() {
-			defer func() {
-				if recover() == nil {
-					t.Error("../x was created")
-				}
-			}()
-			_, _ = dir.Create("../x")
-		}()
-	}
-}
-
-func TestNoSync(t *testing.T) {
-	m := NewMem(3)
-	m.SetHook(func(op Op) error {
-		if op.Kind == OpSync || op.Kind == OpDatasync {
-			t.Errorf("%v", op)
-		}
-		return nil
-	})
-	d := NoSync(m.Dir())
-	f := create(t, d, "a")
-	check(t, f.Datasync())
-	f, err := d.Open("a")
-	check(t, err)
-	check(t, f.Datasync())
-	check(t, f.Refresh())
-	check(t, d.Sync())
-}
-
 // TestLock starts this test binary again, to hold the lock of a directory.
 func TestLock(t *testing.T) {
 	if path := os.Getenv("DRYSTONE_TEST_LOCK"); path != "" {
@@ -144,5 +111,46 @@ func TestWriteDirectly(t *testing.T) {
 		if want += part; string(read(t, d, "file")) != want {
 			t.Fatalf("the file differs after write %d, of %d bytes", i, size)
 		}
+	}
+}
+
+func write(t *testing.T, f File, off int64, data string) {
+	t.Helper()
+	if n, err := f.WriteAt([]byte(data), off); err != nil || n != len(data) {
+		t.Fatalf("write: %d, %v", n, err)
+	}
+}
+
+func read(t *testing.T, d Dir, name string) []byte {
+	t.Helper()
+	f, err := d.OpenRead(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := make([]byte, size)
+	if _, err := f.ReadAt(b, 0); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func create(t *testing.T, d Dir, name string) File {
+	t.Helper()
+	f, err := d.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

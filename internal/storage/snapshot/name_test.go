@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 )
 
 // FuzzNames puts files with any names into a directory. Those that are taken for snapshots and
@@ -17,7 +17,7 @@ func FuzzNames(f *testing.F) {
 	f.Add("snap-1-1\nsnap-\nsnap-000000000000000A-0000000000000001\n" + part + partSuffix)
 	f.Add(FileName(metaOf(4, 2)) + tempSuffix + "\n" + strings.ToUpper(part))
 	f.Fuzz(func(t *testing.T, lines string) {
-		d := disk.NewMem(1).Dir()
+		d := simdisk.NewMem(1).Dir()
 		for _, name := range strings.Split(lines, "\n") {
 			if name == "" || strings.ContainsAny(name, `/\`+"\x00") || len(lines) > 1000 {
 				continue

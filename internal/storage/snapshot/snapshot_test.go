@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -67,7 +68,7 @@ func TestRoundTrip(t *testing.T) {
 	sizes := []int{0, 1, 100, maxChunkBytes - 1, maxChunkBytes, maxChunkBytes + 1, 3 * maxChunkBytes,
 		syncBytes + 5}
 	for i, n := range sizes {
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		c := text(n)
 		want := metaOf(raft.Index(i+1), 7)
 		info := save(t, m.Dir(), want, c)
@@ -112,7 +113,7 @@ func TestOnRealDisk(t *testing.T) {
 
 // TestNewestFirst: snapshots are ordered by number, not as strings (9, 10, 99, 100).
 func TestNewestFirst(t *testing.T) {
-	d := disk.NewMem(1).Dir()
+	d := simdisk.NewMem(1).Dir()
 	for _, index := range []raft.Index{9, 100, 10, 99, 1 << 40} {
 		save(t, d, metaOf(index, 1), text(1))
 	}
@@ -138,7 +139,7 @@ func TestNewestFirst(t *testing.T) {
 
 // TestEveryFlippedByte: a changed byte is noticed wherever it is.
 func TestEveryFlippedByte(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	info := save(t, m.Dir(), metaOf(4, 2), text(700))
 	for off := range info.Bytes {
 		if err := m.Flip(info.Name, off, 1<<(off%8)); err != nil {
@@ -159,7 +160,7 @@ func TestEveryFlippedByte(t *testing.T) {
 }
 
 func TestEveryTruncation(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	info := save(t, m.Dir(), metaOf(4, 2), text(300))
 	f, err := m.Dir().Open(info.Name)
 	if err != nil {
@@ -184,7 +185,7 @@ func TestEveryTruncation(t *testing.T) {
 
 // TestSwappedChunks: two chunks are complete, but in each other's place.
 func TestSwappedChunks(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	c := text(3 * maxChunkBytes)
 	info := save(t, m.Dir(), metaOf(4, 2), c)
 	f, err := m.Dir().Open(info.Name)
@@ -208,7 +209,7 @@ func TestSwappedChunks(t *testing.T) {
 
 // TestAnothersName: a snapshot with the file name of another one is refused.
 func TestAnothersName(t *testing.T) {
-	d := disk.NewMem(1).Dir()
+	d := simdisk.NewMem(1).Dir()
 	info := save(t, d, metaOf(4, 2), text(9))
 	other := Info{Name: FileName(metaOf(5, 2)), Index: 5, Term: 2}
 	if err := d.Rename(info.Name, other.Name); err != nil {
@@ -225,20 +226,20 @@ func TestAnothersName(t *testing.T) {
 func TestCrashAtEveryOperation(t *testing.T) {
 	for seed := range uint64(20) {
 		for n := 1; ; n++ {
-			m := disk.NewMem(seed<<16 + uint64(n))
+			m := simdisk.NewMem(seed<<16 + uint64(n))
 			old := save(t, m.Dir(), metaOf(4, 2), text(900))
 			left := n
-			m.SetHook(func(op disk.Op) error {
+			m.SetHook(func(op simdisk.Op) error {
 				if op.Kind.Changes() {
 					if left--; left == 0 {
-						return disk.ErrCrashed
+						return simdisk.ErrCrashed
 					}
 				}
 				return nil
 			})
 			_, saveErr := Save(m.Dir(), metaOf(8, 2), text(5000))
 			m.SetHook(nil)
-			if saveErr != nil && !errors.Is(saveErr, disk.ErrCrashed) {
+			if saveErr != nil && !errors.Is(saveErr, simdisk.ErrCrashed) {
 				t.Fatal(saveErr)
 			}
 			m.Crash()
@@ -275,9 +276,9 @@ func TestCrashAtEveryOperation(t *testing.T) {
 
 // TestFailedSave: after any error, the directory has neither the snapshot nor a part of it.
 func TestFailedSave(t *testing.T) {
-	for _, kind := range []disk.OpKind{disk.OpCreate, disk.OpWrite, disk.OpDatasync} {
-		m := disk.NewMem(1)
-		m.SetHook(func(op disk.Op) error {
+	for _, kind := range []simdisk.OpKind{simdisk.OpCreate, simdisk.OpWrite, simdisk.OpDatasync} {
+		m := simdisk.NewMem(1)
+		m.SetHook(func(op simdisk.Op) error {
 			if op.Kind == kind {
 				return syscall.ENOSPC
 			}
@@ -290,7 +291,7 @@ func TestFailedSave(t *testing.T) {
 		}
 	}
 	broken := errors.New("broken")
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	if _, err := Save(m.Dir(), metaOf(4, 2), failing{broken}); !errors.Is(err, broken) {
 		t.Error(err)
 	}
@@ -302,7 +303,7 @@ func TestFailedSave(t *testing.T) {
 // TestPieceOfAnother: a disk may write to the wrong file, or not at all. So a piece of another
 // snapshot is noticed, even if its checksum and its place are right.
 func TestPieceOfAnother(t *testing.T) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	var infos []Info
 	for i := range 2 {
 		info, err := Save(m.Dir(), metaOf(raft.Index(4+i), 2), text(2*maxChunkBytes+i))
@@ -350,7 +351,7 @@ func (f failing) WriteTo(w io.Writer) (int64, error) {
 }
 
 func FuzzRead(f *testing.F) {
-	m := disk.NewMem(1)
+	m := simdisk.NewMem(1)
 	info, err := Save(m.Dir(), metaOf(4, 2), text(40))
 	if err != nil {
 		f.Fatal(err)
@@ -368,7 +369,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(b[:headBytes])
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		m := disk.NewMem(1)
+		m := simdisk.NewMem(1)
 		info := Info{Name: FileName(metaOf(4, 2)), Index: 4, Term: 2}
 		file, err := m.Dir().Create(info.Name)
 		if err != nil {

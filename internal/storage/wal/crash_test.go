@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
@@ -14,7 +15,7 @@ import (
 // world is a log with its disk, and what it should hold: acked, or attempted if the last append did
 // not finish.
 type world struct {
-	mem       *disk.Mem
+	mem       *simdisk.Mem
 	script    *script
 	life      uint64
 	acked     model
@@ -23,7 +24,7 @@ type world struct {
 }
 
 func newWorld(seed uint64) *world {
-	return &world{mem: disk.NewMem(seed), script: newScript(seed)}
+	return &world{mem: simdisk.NewMem(seed), script: newScript(seed)}
 }
 
 // boot opens the log and checks what it recovered.
@@ -129,14 +130,14 @@ func (w *world) checkBytes(l *Log) error {
 // crashAt crashes the disk in the middle of the nth operation from now that changes it. With kill
 // it only kills the process, before that operation.
 func (w *world) crashAt(n int, kill bool) {
-	w.mem.SetHook(func(op disk.Op) error {
+	w.mem.SetHook(func(op simdisk.Op) error {
 		if !op.Kind.Changes() {
 			return nil
 		}
 		if n--; n == 0 && kill {
 			w.mem.Kill()
 		} else if n == 0 {
-			return disk.ErrCrashed
+			return simdisk.ErrCrashed
 		}
 		return nil
 	})
@@ -182,7 +183,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 				}
 				break
 			}
-			if !errors.Is(err, disk.ErrCrashed) {
+			if !errors.Is(err, simdisk.ErrCrashed) {
 				t.Fatalf("seed %d, operation %d: %v", seed, n, err)
 			}
 			if err := w.survive(); err != nil {
@@ -200,8 +201,8 @@ func TestCrashInAStart(t *testing.T) {
 		w := newWorld(1)
 		w.mem.SetGarble(100)
 		syncs := 0
-		w.mem.SetHook(func(op disk.Op) error {
-			if op.Kind == disk.OpDatasync {
+		w.mem.SetHook(func(op simdisk.Op) error {
+			if op.Kind == simdisk.OpDatasync {
 				if syncs++; syncs == failing {
 					return syscall.EIO
 				}
@@ -238,7 +239,7 @@ func (w *world) crashEachStart(luck uint64) (n int, err error) {
 		if err == nil {
 			return n, l.Close()
 		}
-		if !errors.Is(err, disk.ErrCrashed) {
+		if !errors.Is(err, simdisk.ErrCrashed) {
 			return n, err
 		}
 		if err := c.survive(); err != nil {
@@ -253,7 +254,7 @@ func TestCrashLoop(t *testing.T) {
 		w := newWorld(1000 + seed)
 		for range 25 {
 			w.crashAt(1+w.script.IntN(40), w.script.IntN(3) == 0)
-			if err := w.run(30); err != nil && !errors.Is(err, disk.ErrCrashed) {
+			if err := w.run(30); err != nil && !errors.Is(err, simdisk.ErrCrashed) {
 				t.Fatalf("seed %d, life %d: %v", seed, w.life, err)
 			}
 		}

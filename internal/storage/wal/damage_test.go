@@ -7,20 +7,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // history is a log, with its content after each append.
 type history struct {
-	mem    *disk.Mem
+	mem    *simdisk.Mem
 	states []model
 }
 
 func makeHistory(t *testing.T, seed uint64, appends int, o Options) history {
 	t.Helper()
-	h := history{mem: disk.NewMem(seed)}
+	h := history{mem: simdisk.NewMem(seed)}
 	l, _ := mustOpen(t, h.mem.Dir(), o)
 	s := newScript(seed)
 	h.states = append(h.states, model{})
@@ -49,7 +49,7 @@ func (h history) age(r Recovered) int {
 }
 
 // newest returns the name and length of the newest segment, and the ends of its last two groups.
-func newest(t *testing.T, mem *disk.Mem) (name string, size, beforeLast, end int64) {
+func newest(t *testing.T, mem *simdisk.Mem) (name string, size, beforeLast, end int64) {
 	t.Helper()
 	s, err := look(mem.Dir(), false)
 	if err != nil {
@@ -66,7 +66,7 @@ func newest(t *testing.T, mem *disk.Mem) (name string, size, beforeLast, end int
 }
 
 // checkUsable appends to what is left of a log and reads it back.
-func checkUsable(l *Log, r Recovered, mem *disk.Mem) error {
+func checkUsable(l *Log, r Recovered, mem *simdisk.Mem) error {
 	m := model{hard: r.Hard, marker: r.Snapshot, base: r.PrevIndex, entries: r.Entries}
 	s := newScript(5)
 	s.committed = m.last()
@@ -87,7 +87,7 @@ func checkUsable(l *Log, r Recovered, mem *disk.Mem) error {
 
 // check opens a damaged log. At most the given number of groups may be missing without an error.
 // With usable, it checks that a log that opens can also be written.
-func (h history) check(mem *disk.Mem, missing int, usable bool) error {
+func (h history) check(mem *simdisk.Mem, missing int, usable bool) error {
 	l, r, err := Open(mem.Dir(), tiny(50))
 	var damage *DamageError
 	switch {
@@ -164,7 +164,7 @@ func TestEveryTruncation(t *testing.T) {
 // cut. The rest does not say whether there were more groups, but no crash makes a file shorter.
 func TestShortSegment(t *testing.T) {
 	slow.Long(t)
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), tiny(1))
 	mustAppend(t, l, entries(1, 1, 1, "a"))
 	mustAppend(t, l, entries(1, 2, 1, "b"))
@@ -183,7 +183,7 @@ func TestShortSegment(t *testing.T) {
 }
 
 // spoil damages a file from an offset on.
-func spoil(mem *disk.Mem, name string, off, size int64, mode string) error {
+func spoil(mem *simdisk.Mem, name string, off, size int64, mode string) error {
 	f, err := mem.Dir().Open(name)
 	if err != nil {
 		return err
@@ -275,7 +275,7 @@ func TestMissingSegment(t *testing.T) {
 // TestCutStaysCut: a group that was torn at one start is not read at a later one, even if the new
 // groups have exactly the same length as the old ones.
 func TestCutStaysCut(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), Options{Node: 1, Salt: 1})
 	mustAppend(t, l, entries(1, 1, 3, "kept"))
 	mustAppend(t, l, entries(1, 4, 1, "torn"))
@@ -307,7 +307,7 @@ func TestCutStaysCut(t *testing.T) {
 // TestForgedGroup: a client's value may look like a group of this segment. It is not taken for one,
 // since the client can't know the salt.
 func TestForgedGroup(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), Options{Node: 1, Salt: 0xfeed})
 	forged := make([]byte, 8192)
 	for off := 0; off+headerBytes <= len(forged); off += alignBytes * 6 {
@@ -326,7 +326,7 @@ func TestForgedGroup(t *testing.T) {
 }
 
 func TestForeignLog(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), Options{Node: 1, Cluster: [16]byte{1}})
 	mustAppend(t, l, entries(1, 1, 1, "x"))
 	var foreign *ForeignError
@@ -374,7 +374,7 @@ func TestCutMark(t *testing.T) {
 // the same group goes into the reserve. If the reserve is lost, the abandoned file does not replace
 // it.
 func TestLostBesideLeftover(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := tiny(1)
 	o.ReserveBytes = o.SegmentBytes
 	l, _ := mustOpen(t, mem.Dir(), o)

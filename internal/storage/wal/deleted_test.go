@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
@@ -20,7 +21,7 @@ func (exhaustedDir) OpenRead(string) (disk.File, error) { return nil, syscall.EM
 
 // The log's own directory would wait for a descriptor, so Outdated must not use it.
 func TestOutdatedWithoutDescriptors(t *testing.T) {
-	dir := disk.NewMem(1).Dir()
+	dir := simdisk.NewMem(1).Dir()
 	l, _ := mustOpen(t, dir, tiny(1))
 	if err := dir.Remove(MarkName); err != nil {
 		t.Fatal(err)
@@ -53,7 +54,7 @@ func TestDiscardsOnlyWhenNoStartFindsTheLog(t *testing.T) {
 }
 
 func TestReconcileForgetsEveryPreparedFile(t *testing.T) {
-	dir, o := disk.NewMem(1).Dir(), tiny(1)
+	dir, o := simdisk.NewMem(1).Dir(), tiny(1)
 	o.ReserveBytes = 8 * o.SegmentBytes
 	l, _ := mustOpen(t, dir, o)
 	for _, name := range []string{spareName, reserveName, restartName} {
@@ -65,13 +66,13 @@ func TestReconcileForgetsEveryPreparedFile(t *testing.T) {
 }
 
 // deleteDirectory is a hook that fails operations as a disk.Owned does whose directory is gone.
-func deleteDirectory(op disk.Op) error {
+func deleteDirectory(op simdisk.Op) error {
 	switch op.Kind {
-	case disk.OpCreate:
+	case simdisk.OpCreate:
 		return &disk.FullError{Err: disk.ErrDirDeleted}
-	case disk.OpRename:
+	case simdisk.OpRename:
 		return &disk.FullError{Err: disk.ErrDeleted}
-	case disk.OpOpen:
+	case simdisk.OpOpen:
 		return fs.ErrNotExist
 	}
 	return nil
@@ -123,8 +124,8 @@ func TestDeletedSpareIsBypassed(t *testing.T) {
 	o.ReserveBytes = o.SegmentBytes
 	l := newLoadedLog(t, 1, o, 1)
 	l.load(3)
-	l.mem.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpRename && op.Name == spareName {
+	l.mem.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpRename && op.Name == spareName {
 			return &disk.FullError{Err: disk.ErrDeleted}
 		}
 		return nil
@@ -150,8 +151,8 @@ func TestReconcileSetsAsideOnlyForeignSegments(t *testing.T) {
 	l.check(errors.Join(l.addTornSegment(), l.restart(), l.Prepare()))
 	foreign, room := segmentName(20, 20), l.Room()
 	l.mem.Put(foreign, []byte("of another process"))
-	for _, kind := range []disk.OpKind{disk.OpList, disk.OpRename} {
-		l.mem.SetHook(func(op disk.Op) error {
+	for _, kind := range []simdisk.OpKind{simdisk.OpList, simdisk.OpRename} {
+		l.mem.SetHook(func(op simdisk.Op) error {
 			if op.Kind == kind {
 				return errInjected
 			}

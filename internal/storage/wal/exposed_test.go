@@ -3,13 +3,14 @@ package wal
 import (
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // TestExposed: damage can remove only the last groups without being noticed.
 func TestExposed(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), Options{Node: 1, Salt: 1})
 	mustAppend(t, l, entries(1, 1, 2, "a")) // at 4096
 	mustAppend(t, l, entries(2, 3, 1, "b")) // at 8192
@@ -69,7 +70,7 @@ func TestExposedSnapshot(t *testing.T) {
 		{false, Exposed{1, 1, 9, false}},
 		{true, Exposed{1, 1, 0, false}},
 	} {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		l, _ := mustOpen(t, mem.Dir(), Options{Node: 1, Salt: 1})
 		mustAppend(t, l, entries(1, 1, 2, "a")) // at 4096
 		m := raft.SnapshotMeta{LastIncludedIndex: 9, LastIncludedTerm: 1}

@@ -8,23 +8,24 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 var errInjected = errors.New("injected fault")
 
-// faultyDir fails one operation, and counts the files that are open. Unlike the hook of disk.Mem
+// faultyDir fails one operation, and counts the files that are open. Unlike the hook of simdisk.Mem
 // alone, it can also fail File.Size.
 type faultyDir struct {
 	disk.Dir
 	countdown int // the operation that brings it to zero fails
 	err       error
-	failed    *disk.Op
+	failed    *simdisk.Op
 	openFiles int
 }
 
-func (d *faultyDir) inject(op disk.Op) error {
+func (d *faultyDir) inject(op simdisk.Op) error {
 	d.countdown--
 	if d.countdown != 0 {
 		return nil
@@ -54,7 +55,7 @@ type faultyFile struct {
 }
 
 func (f faultyFile) Size() (int64, error) {
-	if err := f.dir.inject(disk.Op{Kind: disk.OpRead}); err != nil {
+	if err := f.dir.inject(simdisk.Op{Kind: simdisk.OpRead}); err != nil {
 		return 0, err
 	}
 	return f.File.Size()
@@ -72,7 +73,7 @@ type faultyLog struct {
 }
 
 func newFaultyLog(t *testing.T) *faultyLog {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l := &faultyLog{&loadedLog{t: t, mem: mem, data: "x"}, &faultyDir{Dir: mem.Dir()}}
 	mem.SetHook(l.faults.inject)
 	l.check(l.open())
@@ -202,7 +203,7 @@ func TestFaultIsReturned(t *testing.T) {
 				if !errors.Is(err, errInjected) || disk.IsFull(err) {
 					t.Errorf("%v failed: %v", l.faults.failed, err)
 				}
-				if c.isFinal || c.name == "Release" && l.faults.failed.Kind == disk.OpSync {
+				if c.isFinal || c.name == "Release" && l.faults.failed.Kind == simdisk.OpSync {
 					l.checkStopped(errInjected)
 				}
 			})
@@ -230,8 +231,8 @@ func TestFaultOfAFullDiskIsTransient(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			c.failEachOperation(t, syscall.ENOSPC, func(l *faultyLog, err error) {
 				op := l.faults.failed
-				needsSpace := op.Kind == disk.OpCreate || op.Kind == disk.OpRename ||
-					op.Kind == disk.OpWrite && op.Name != MarkName
+				needsSpace := op.Kind == simdisk.OpCreate || op.Kind == simdisk.OpRename ||
+					op.Kind == simdisk.OpWrite && op.Name != MarkName
 				if err == nil || disk.IsFull(err) {
 					l.check(errors.Join(c.call(l), l.appendOne(), l.Prepare(), l.verify()))
 					l.check(l.checkFiles())
@@ -266,7 +267,7 @@ func TestClosedLogRefusesCalls(t *testing.T) {
 func TestFaultLeavesNoTornTail(t *testing.T) {
 	for seed := range uint64(8) {
 		l := newLoadedLog(t, seed, tiny(1), 1)
-		l.mem.SetHook(func(disk.Op) error { return syscall.ENOSPC })
+		l.mem.SetHook(func(simdisk.Op) error { return syscall.ENOSPC })
 		large := entries(1, 1, 1, strings.Repeat("x", 3*sectorBytes-200))
 		if err := l.Append(large); !disk.IsFull(err) {
 			t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -169,7 +169,7 @@ func FuzzGroup(f *testing.F) {
 
 // FuzzSegment opens a log of one segment, in which the fuzzer's bytes replace a part.
 func FuzzSegment(f *testing.F) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := Options{SegmentBytes: 16 * sectorBytes, Node: 1, Salt: 1} // all groups, each in a sector
 	l, _, err := Open(mem.Dir(), o)
 	if err != nil {

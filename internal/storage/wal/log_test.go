@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
@@ -71,7 +72,7 @@ func TestOnRealDisk(t *testing.T) {
 
 // TestPrepareBesideAppend calls Prepare in a goroutine of its own, as the node does.
 func TestPrepareBesideAppend(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), tiny(1))
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -102,10 +103,10 @@ func TestPrepareBesideAppend(t *testing.T) {
 }
 
 func TestOneWriteAndOneSync(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), Options{Node: 1})
 	var ops []string
-	mem.SetHook(func(op disk.Op) error {
+	mem.SetHook(func(op simdisk.Op) error {
 		ops = append(ops, op.Kind.String())
 		return nil
 	})
@@ -125,17 +126,17 @@ func TestOneWriteAndOneSync(t *testing.T) {
 // TestRotationUsesTheSpare: the next segment is the spare one, which is renamed and not written. A
 // released segment becomes the next spare.
 func TestRotationUsesTheSpare(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), tiny(1))
 	if err := l.Prepare(); err != nil {
 		t.Fatal(err)
 	}
 	var renamed, created int
-	mem.SetHook(func(op disk.Op) error {
+	mem.SetHook(func(op simdisk.Op) error {
 		switch op.Kind {
-		case disk.OpRename:
+		case simdisk.OpRename:
 			renamed++
-		case disk.OpCreate, disk.OpRemove:
+		case simdisk.OpCreate, simdisk.OpRemove:
 			created++
 		}
 		return nil
@@ -162,7 +163,7 @@ func TestRotationUsesTheSpare(t *testing.T) {
 
 // TestBigEntry: an entry that can be written can also be read, however small the segments are.
 func TestBigEntry(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	l, _ := mustOpen(t, mem.Dir(), tiny(1))
 	big := strings.Repeat("drystone", 1<<20)
 	mustAppend(t, l, entries(1, 1, 1, "small"))
@@ -199,8 +200,8 @@ func TestFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		full, starting := false, false
-		w.mem.SetHook(func(op disk.Op) error {
-			if full && (op.Kind == disk.OpCreate || op.Kind == disk.OpWrite && !starting) {
+		w.mem.SetHook(func(op simdisk.Op) error {
+			if full && (op.Kind == simdisk.OpCreate || op.Kind == simdisk.OpWrite && !starting) {
 				return syscall.ENOSPC
 			}
 			return nil
@@ -238,10 +239,10 @@ func TestFailedSync(t *testing.T) {
 		"in a segment": "lost", "in a new one": strings.Repeat("lost ", 400),
 	} {
 		t.Run(name, func(t *testing.T) {
-			mem := disk.NewMem(1)
+			mem := simdisk.NewMem(1)
 			l, _ := mustOpen(t, mem.Dir(), tiny(1))
 			mustAppend(t, l, entries(1, 1, 1, "durable"))
-			mem.Arm(disk.SyncFails, "")
+			mem.Arm(simdisk.SyncFails, "")
 			for range 3 {
 				err := l.Append(entries(2, 2, 1, data))
 				if !errors.Is(err, syscall.EIO) || disk.IsFull(err) {
@@ -277,7 +278,7 @@ func TestFailedSync(t *testing.T) {
 func TestReleaseKeepsWhatItNames(t *testing.T) {
 	const last = 60
 	for first := raft.Index(1); first <= last; first++ {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		l, _ := mustOpen(t, mem.Dir(), tiny(1))
 		for i := raft.Index(1); i <= last; i++ {
 			mustAppend(t, l, entries(1, i, 1, "some bytes"))
@@ -295,8 +296,8 @@ func TestReleaseKeepsWhatItNames(t *testing.T) {
 // Only whole sectors can be written directly, and the padding hides what a recycled file held.
 func TestAppendWritesWholeSectors(t *testing.T) {
 	l := newLogWithNextSpare(t, 1)
-	l.mem.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpWrite && (op.Offset%sectorBytes != 0 || op.Length%sectorBytes != 0) {
+	l.mem.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpWrite && (op.Offset%sectorBytes != 0 || op.Length%sectorBytes != 0) {
 			t.Errorf("%v is not aligned to sectors", op)
 		}
 		return nil
@@ -315,7 +316,7 @@ func TestEngineMistakes(t *testing.T) {
 		"a log kept that ends too early": {Hard: raft.HardState{CurrentTerm: 2, VotedFor: 1},
 			Snapshot: meta(9, 1), KeepLog: true},
 	} {
-		l, _ := mustOpen(t, disk.NewMem(1).Dir(), tiny(1))
+		l, _ := mustOpen(t, simdisk.NewMem(1).Dir(), tiny(1))
 		mustAppend(t, l, []raft.Append{{Seq: 1, Hard: raft.HardState{CurrentTerm: 2, VotedFor: 1},
 			Entries: []raft.Entry{{Index: 1, Term: 2}}}})
 		func() {
@@ -331,7 +332,7 @@ func TestEngineMistakes(t *testing.T) {
 
 // TestRestartsAreCheap: a node that restarts again and again does not collect empty segments.
 func TestRestartsAreCheap(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	for life := range uint64(60) {
 		l, r := mustOpen(t, mem.Dir(), Options{SegmentBytes: 1 << 16, Node: 1, Salt: life})
 		if len(r.Entries) != int(life) || r.Torn != nil {

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 )
 
 // TestMarkEndTurnsATornTailIntoDamage also shows that the mark needs no free space.
@@ -47,8 +47,8 @@ func TestMarkEndAfterAFailedWrite(t *testing.T) {
 	for _, failure := range []error{syscall.ENOSPC, syscall.EIO} {
 		for _, failsMark := range []bool{false, true} {
 			l, _ := threeSegments(t)
-			l.mem.SetHook(func(op disk.Op) error {
-				if op.Kind == disk.OpWrite && (op.Name != MarkName || failsMark) {
+			l.mem.SetHook(func(op simdisk.Op) error {
+				if op.Kind == simdisk.OpWrite && (op.Name != MarkName || failsMark) {
 					return failure
 				}
 				return nil

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // forgeLog returns a disk with segments of the generations 1, 2 and so on. Each payload becomes a
 // group with correct checksums, whatever its records are.
-func forgeLog(segments ...[][]byte) *disk.Mem {
-	mem := disk.NewMem(1)
+func forgeLog(segments ...[][]byte) *simdisk.Mem {
+	mem := simdisk.NewMem(1)
 	var h header
 	for _, payloads := range segments {
 		h.generation++
@@ -95,20 +95,20 @@ func threeSegments(t *testing.T) (l *loadedLog, names [3]string) {
 }
 
 // diskChange is a change to the files of a log behind its back.
-type diskChange func(*disk.Mem)
+type diskChange func(*simdisk.Mem)
 
 func flipped(name string, offset int64) diskChange {
-	return func(mem *disk.Mem) {
+	return func(mem *simdisk.Mem) {
 		if err := mem.Flip(name, offset, 1); err != nil {
 			panic(err)
 		}
 	}
 }
 
-func removed(name string) diskChange { return func(mem *disk.Mem) { mem.Put(name, nil) } }
+func removed(name string) diskChange { return func(mem *simdisk.Mem) { mem.Put(name, nil) } }
 
 func truncated(name string, size int64) diskChange {
-	return func(mem *disk.Mem) { mem.Put(name, mem.Content(name)[:size]) }
+	return func(mem *simdisk.Mem) { mem.Put(name, mem.Content(name)[:size]) }
 }
 
 // An operator acts on the file, the offset and the cause that an error names.
@@ -116,7 +116,7 @@ func TestOpenLocatesDamage(t *testing.T) {
 	const sector, payload = sectorBytes, headerBytes + 1
 	l, names := threeSegments(t)
 	oldest, middle, newest := names[0], names[1], names[2]
-	restarted := func(mem *disk.Mem) { mustOpen(t, mem.Dir(), tiny(2)) }
+	restarted := func(mem *simdisk.Mem) { mustOpen(t, mem.Dir(), tiny(2)) }
 	noMark := removed(MarkName)
 	type changes = []diskChange
 	for _, c := range []struct {
@@ -140,7 +140,7 @@ func TestOpenLocatesDamage(t *testing.T) {
 		{changes{removed(middle)}, newest, 0, "gap"},
 		{changes{removed(newest)}, newest, 0, "missing, but mark"},
 		{changes{removed(oldest), removed(middle), removed(newest)}, newest, 0, "missing, but mark"},
-		{changes{(*disk.Mem).Wipe}, "wal-*", 0, "already created its log"},
+		{changes{(*simdisk.Mem).Wipe}, "wal-*", 0, "already created its log"},
 		{changes{flipped(MarkName, 20), flipped(MarkName, sector+20)}, MarkName, 0, "checksum"},
 		{changes{truncated(MarkName, sector)}, MarkName, sector, "end of file"},
 	} {
@@ -162,7 +162,7 @@ func TestOpenLocatesATornWrite(t *testing.T) {
 	first, entry := appendStart(nil, start{}), entryRecord(1, 1)
 	one, two := segmentName(1, 0), segmentName(2, 0)
 	for _, c := range []struct {
-		mem    *disk.Mem
+		mem    *simdisk.Mem
 		change diskChange
 		want   Damage
 	}{
@@ -190,7 +190,7 @@ func TestOpenLocatesATornWrite(t *testing.T) {
 // Without its mark, a node would not notice the loss of its log.
 func TestCreateMarkIsDurable(t *testing.T) {
 	for seed := range uint64(20) {
-		mem := disk.NewMem(seed)
+		mem := simdisk.NewMem(seed)
 		if err := CreateMark(mem.Dir(), true); err != nil {
 			t.Fatal(err)
 		}
@@ -202,7 +202,7 @@ func TestCreateMarkIsDurable(t *testing.T) {
 }
 
 func TestReadOfAnEmptyDirectory(t *testing.T) {
-	l, found, err := Read(disk.NewMem(1).Dir(), tiny(1), nil)
+	l, found, err := Read(simdisk.NewMem(1).Dir(), tiny(1), nil)
 	if err != nil || !found.New || l.Base() != 0 {
 		t.Errorf("%+v, %v", found, err)
 	}

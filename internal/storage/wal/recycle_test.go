@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -15,12 +15,12 @@ import (
 type loadedLog struct {
 	*Log
 	t    *testing.T
-	mem  *disk.Mem
+	mem  *simdisk.Mem
 	data string // of each entry
 }
 
 func newLoadedLog(t *testing.T, seed uint64, o Options, entryBytes int) *loadedLog {
-	mem := disk.NewMem(seed)
+	mem := simdisk.NewMem(seed)
 	l, _ := mustOpen(t, mem.Dir(), o)
 	return &loadedLog{Log: l, t: t, mem: mem, data: strings.Repeat("x", entryBytes)}
 }
@@ -66,11 +66,11 @@ func TestRecycleBytesWritten(t *testing.T) {
 	for _, perSnapshot := range []int{perSegment / 3, perSegment - 1, perSegment, perSegment + 1} {
 		l := newLoadedLog(t, 1, Options{Node: 1, SegmentBytes: perSegment << 17}, entryBytes)
 		var written, logged int
-		l.mem.SetHook(func(op disk.Op) error {
-			if op.Kind == disk.OpWrite {
+		l.mem.SetHook(func(op simdisk.Op) error {
+			if op.Kind == simdisk.OpWrite {
 				written += op.Length
 			}
-			if op.Kind == disk.OpCreate && IsSegment(op.Name) {
+			if op.Kind == simdisk.OpCreate && IsSegment(op.Name) {
 				t.Errorf("%s was not preallocated", op.Name)
 			}
 			return nil
@@ -106,7 +106,7 @@ func TestRecycleCrash(t *testing.T) {
 					err = errors.Join(l.Prepare(), l.Release(acked))
 				}
 			}
-			if crashed = err != nil; crashed && !errors.Is(err, disk.ErrCrashed) {
+			if crashed = err != nil; crashed && !errors.Is(err, simdisk.ErrCrashed) {
 				t.Fatal(err)
 			}
 			l.mem.SetHook(nil)
@@ -177,8 +177,8 @@ func TestRecycleDuringPrepare(t *testing.T) {
 	for ; l.spare > 0; last++ {
 		mustAppend(t, l.Log, entries(1, last+1, 1, l.data))
 	}
-	l.mem.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpWrite && op.Name == spareTemp {
+	l.mem.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpWrite && op.Name == spareTemp {
 			l.check(l.Release(last))
 		}
 		return nil

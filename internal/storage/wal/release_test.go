@@ -3,7 +3,7 @@ package wal
 import (
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
@@ -13,7 +13,7 @@ import (
 func TestReleaseBesideATornSegment(t *testing.T) {
 	for _, written := range []bool{false, true} {
 		for at, crashed := 1, true; crashed; at++ {
-			mem := disk.NewMem(uint64(at))
+			mem := simdisk.NewMem(uint64(at))
 			l, _ := mustOpen(t, mem.Dir(), tiny(1))
 			for len(l.segments) < 4 {
 				last, _ := l.Last()
@@ -28,10 +28,10 @@ func TestReleaseBesideATornSegment(t *testing.T) {
 			}
 			ops := 0
 			crashed = false
-			mem.SetHook(func(disk.Op) error {
+			mem.SetHook(func(simdisk.Op) error {
 				if ops++; ops == at {
 					crashed = true
-					return disk.ErrCrashed
+					return simdisk.ErrCrashed
 				}
 				return nil
 			})

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
-func salvagedRuns(t *testing.T, mem *disk.Mem) string {
+func salvagedRuns(t *testing.T, mem *simdisk.Mem) string {
 	t.Helper()
 	s, err := Salvage(mem.Dir())
 	if err != nil {

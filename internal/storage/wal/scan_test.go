@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/storage/disk"
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/raft"
 )
 
 func TestScan(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	if v, err := Scan(mem.Dir(), func(Record) {}); err != nil || v.Class != Clean {
 		t.Fatal(v, err)
 	}
@@ -25,7 +25,7 @@ func TestScan(t *testing.T) {
 	}
 	before := mem.Ops()
 	changes := 0
-	mem.SetHook(func(op disk.Op) error {
+	mem.SetHook(func(op simdisk.Op) error {
 		if op.Kind.Changes() {
 			changes++
 		}

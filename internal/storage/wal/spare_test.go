@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -12,7 +13,7 @@ import (
 // TestReserve: the disk is full, and the log can still write as much as it has promised, also after
 // a restart. Once there is space again, it makes a new reserve.
 func TestReserve(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := tiny(1)
 	o.ReserveBytes = 3 * o.SegmentBytes
 	l, _ := mustOpen(t, mem.Dir(), o)
@@ -50,7 +51,7 @@ func TestReserve(t *testing.T) {
 // TestStartsOnAFullDisk: other programs take all space that a node frees. Still it can start a few
 // times, and write a little each time.
 func TestStartsOnAFullDisk(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := tiny(1)
 	o.SegmentBytes, o.ReserveBytes = 256<<10, 512<<10
 	l, _ := mustOpen(t, mem.Dir(), o)
@@ -79,7 +80,7 @@ func TestStartsOnAFullDisk(t *testing.T) {
 // The reserve is in use, and other programs take all free space while the node is down. Each start
 // must regain more than the half of the reserve that pops need, before anything is appended.
 func TestReserveSurvivesRestarts(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := Options{Node: 1, SegmentBytes: 1 << 20, ReserveBytes: 2 << 20}
 	l, _ := mustOpen(t, mem.Dir(), o)
 	if err := l.Prepare(); err != nil {
@@ -112,7 +113,7 @@ func TestReserveSurvivesRestarts(t *testing.T) {
 
 // TestSmallerSpare: a disk without space for a whole segment is not full yet.
 func TestSmallerSpare(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := Options{SegmentBytes: 16 << 20, Node: 1}
 	l, _ := mustOpen(t, mem.Dir(), o)
 	mem.SetQuota(mem.Used() + 5<<20)
@@ -124,13 +125,13 @@ func TestSmallerSpare(t *testing.T) {
 // TestGrowsInLargeSteps: without a spare segment, a file grows while it is written. It grows in
 // large steps, since each step costs the file system a write of its own.
 func TestGrowsInLargeSteps(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	o := Options{Node: 1, SegmentBytes: 8 << 20}
 	l, _ := mustOpen(t, mem.Dir(), o)
 	first := l.current().size / sectorBytes
 	ends, grown := map[string]int64{}, 0
-	mem.SetHook(func(op disk.Op) error {
-		if end := op.Offset + int64(op.Length); op.Kind == disk.OpWrite && end > ends[op.Name] {
+	mem.SetHook(func(op simdisk.Op) error {
+		if end := op.Offset + int64(op.Length); op.Kind == simdisk.OpWrite && end > ends[op.Name] {
 			ends[op.Name] = end
 			grown++
 		}
@@ -206,8 +207,8 @@ func TestPrepareMakesASmallerReserve(t *testing.T) {
 		l := newLoadedLog(t, 1, o, 1)
 		l.mem.SetQuota(l.mem.Used() + o.ReserveBytes/8 + free) // the restart file comes first
 		unwritten := int(o.ReserveBytes/8) + want
-		l.mem.SetHook(func(op disk.Op) error {
-			if op.Kind == disk.OpWrite {
+		l.mem.SetHook(func(op simdisk.Op) error {
+			if op.Kind == simdisk.OpWrite {
 				unwritten -= op.Length
 			}
 			return nil
@@ -228,8 +229,8 @@ func TestPrepareReportsAFaultOnAFullDisk(t *testing.T) {
 	o.ReserveBytes = 8 * reserveLeast
 	l := newLoadedLog(t, 1, o, 1)
 	l.mem.SetQuota(l.mem.Used() + o.ReserveBytes/2)
-	l.mem.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpRename && op.NewName == reserveName {
+	l.mem.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpRename && op.NewName == reserveName {
 			return errInjected
 		}
 		return nil
@@ -242,8 +243,8 @@ func TestPrepareReportsAFaultOnAFullDisk(t *testing.T) {
 // A second call must leave the files alone that the first is still filling with zeros.
 func TestPrepareDuringPrepare(t *testing.T) {
 	l := newLoadedLog(t, 1, tiny(1), 1)
-	l.mem.SetHook(func(op disk.Op) error {
-		if op.Kind == disk.OpWrite {
+	l.mem.SetHook(func(op simdisk.Op) error {
+		if op.Kind == simdisk.OpWrite {
 			l.mem.SetHook(nil)
 			before := l.mem.Ops()
 			if err := l.Prepare(); err != nil || l.mem.Ops() != before {
@@ -275,7 +276,7 @@ func TestPrepareAfterAStart(t *testing.T) {
 	if want := l.options.SegmentBytes + l.options.ReserveBytes; l.Room() != want {
 		t.Errorf("room for %d bytes, want %d", l.Room(), want)
 	}
-	l.mem.SetHook(func(op disk.Op) error {
+	l.mem.SetHook(func(op simdisk.Op) error {
 		if op.Kind.Changes() {
 			t.Errorf("Prepare changes the disk: %v", op)
 		}
@@ -286,7 +287,7 @@ func TestPrepareAfterAStart(t *testing.T) {
 
 // GiveWay takes little at a time, and takes the files that a full disk needs most last.
 func TestGiveWayInSteps(t *testing.T) {
-	mem := disk.NewMem(1)
+	mem := simdisk.NewMem(1)
 	for _, name := range []string{spareName, reserveName, restartName} {
 		mem.Put(name, make([]byte, 2*reserveLeast))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/drystone-store/drystone/internal/proof/simdisk"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 	"github.com/drystone-store/drystone/raft"
 )
@@ -14,7 +15,7 @@ func TestVerifyLocatesDamage(t *testing.T) {
 	const sector = sectorBytes
 	_, names := threeSegments(t)
 	middle, newest := names[1], names[2]
-	misdirected := func(mem *disk.Mem) {
+	misdirected := func(mem *simdisk.Mem) {
 		data := mem.Content(middle)
 		copy(data[2*sector:], data[sector:2*sector])
 		mem.Put(middle, data)
@@ -49,7 +50,7 @@ func TestVerifyLocatesDamage(t *testing.T) {
 // uncachingDir reads a file from the page cache, until Uncache drops the file from it.
 type uncachingDir struct {
 	disk.Dir
-	mem *disk.Mem
+	mem *simdisk.Mem
 }
 
 func (d uncachingDir) Uncache(name string) {
@@ -63,10 +64,10 @@ func (d uncachingDir) Uncache(name string) {
 // The page cache still has a write that the disk has lost, so Verify must read past the cache.
 func TestVerifyFindsALostWrite(t *testing.T) {
 	for _, prefix := range []string{segmentPrefix, MarkName} {
-		mem := disk.NewMem(1)
+		mem := simdisk.NewMem(1)
 		dir := uncachingDir{mem.Dir(), mem}
 		l, _ := mustOpen(t, dir, tiny(1))
-		mem.Arm(disk.WriteLost, prefix)
+		mem.Arm(simdisk.WriteLost, prefix)
 		for i := range raft.Index(4) { // the last one begins a segment, and writes the mark
 			mustAppend(t, l, entries(1, i+1, 1, "x"))
 		}
@@ -80,7 +81,7 @@ func TestVerifyFindsALostWrite(t *testing.T) {
 // Release may remove a segment just before Verify opens it, which is not damage.
 func TestVerifyDuringRelease(t *testing.T) {
 	l, names := threeSegments(t)
-	l.mem.SetHook(func(op disk.Op) error {
+	l.mem.SetHook(func(op simdisk.Op) error {
 		if op.Name == names[0] {
 			l.mem.SetHook(nil)
 			l.check(l.Release(8))

@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 // garbleDefault is the percentage of a new disk.
 const garbleDefault = 20

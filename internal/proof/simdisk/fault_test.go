@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 import (
 	"bytes"
@@ -7,10 +7,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // durableFile returns a disk with a durable file, all bytes of which are equal.
-func durableFile(t *testing.T, seed uint64, name string, sectors int, fill byte) (*Mem, File) {
+func durableFile(t *testing.T, seed uint64, name string, sectors int, fill byte) (*Mem, disk.File) {
 	t.Helper()
 	m := NewMem(seed)
 	f := create(t, m.Dir(), name)
@@ -236,7 +238,7 @@ func TestQuota(t *testing.T) {
 	}
 	write(t, f, 0, strings.Repeat("n", sectorBytes))
 	n, err := f.WriteAt(make([]byte, 200), sectorBytes)
-	if n != 100 || !errors.Is(err, syscall.ENOSPC) || !IsFull(Full(err)) {
+	if n != 100 || !errors.Is(err, syscall.ENOSPC) || !disk.IsFull(disk.Full(err)) {
 		t.Fatal(n, err)
 	}
 	_, err = d.Create("b")

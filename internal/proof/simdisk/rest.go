@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 // What happens to a disk that nobody uses: between a Crash and the next start.
 

@@ -1,8 +1,10 @@
-package disk
+package simdisk
 
 import (
 	"maps"
 	"slices"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // sync makes a file's pending changes durable, but for what an armed fault does to one of them.
@@ -68,7 +70,7 @@ func (f *inode) applyAround(c, but change) {
 
 // misdirect writes the content of a write of f to another sector, at the same offset in it. No file
 // gets longer. Readers see it at once.
-func (m *Mem) misdirect(f *inode, c change) Place {
+func (m *Mem) misdirect(f *inode, c change) disk.Place {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(m.durable)) {
 		size := m.durable[name].durable.size
@@ -77,7 +79,7 @@ func (m *Mem) misdirect(f *inode, c change) Place {
 		}
 	}
 	if len(names) == 0 {
-		return Place{}
+		return disk.Place{}
 	}
 	name := names[m.random.below(len(names))]
 	to := m.durable[name]
@@ -89,7 +91,7 @@ func (m *Mem) misdirect(f *inode, c change) Place {
 	at := int64(sector)*sectorBytes + c.at%sectorBytes
 	n := min(c.n, to.durable.size-at)
 	if n <= 0 {
-		return Place{}
+		return disk.Place{}
 	}
 	b := make([]byte, n)
 	if !c.zeros {
@@ -99,5 +101,5 @@ func (m *Mem) misdirect(f *inode, c change) Place {
 	if n = min(n, to.now.size-at); n > 0 {
 		to.now.write(b[:n], at)
 	}
-	return Place{name, at, int64(len(b))}
+	return disk.Place{File: name, Offset: at, Length: int64(len(b))}
 }

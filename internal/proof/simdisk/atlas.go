@@ -1,6 +1,8 @@
-package disk
+package simdisk
 
-import "math/bits"
+import (
+	"math/bits"
+)
 
 // Atlas notes which voters of a cluster have which records on disk. It says what a cluster must
 // still do for its users after one more disk has lost something. Tests ask it before they damage a

@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 import (
 	"bytes"
@@ -9,16 +9,18 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-func write(t *testing.T, f File, off int64, data string) {
+func write(t *testing.T, f disk.File, off int64, data string) {
 	t.Helper()
 	if n, err := f.WriteAt([]byte(data), off); err != nil || n != len(data) {
 		t.Fatalf("write: %d, %v", n, err)
 	}
 }
 
-func read(t *testing.T, d Dir, name string) []byte {
+func read(t *testing.T, d disk.Dir, name string) []byte {
 	t.Helper()
 	f, err := d.OpenRead(name)
 	if err != nil {
@@ -36,7 +38,7 @@ func read(t *testing.T, d Dir, name string) []byte {
 	return b
 }
 
-func create(t *testing.T, d Dir, name string) File {
+func create(t *testing.T, d disk.Dir, name string) disk.File {
 	t.Helper()
 	f, err := d.Create(name)
 	if err != nil {
@@ -237,7 +239,7 @@ func TestCrashInTheMiddle(t *testing.T) {
 }
 
 // everything does one operation of each kind. Those that change nothing come first.
-func everything(d Dir, f File) error {
+func everything(d disk.Dir, f disk.File) error {
 	if _, err := d.List(); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 type memDir struct {
@@ -75,7 +77,7 @@ func (d *memDir) mustExist(name string) func() error {
 	}
 }
 
-func (d *memDir) Create(name string) (File, error) {
+func (d *memDir) Create(name string) (disk.File, error) {
 	node := &inode{}
 	err := d.change(Op{Kind: OpCreate, Name: name}, func() error {
 		if d.m.now[name] != nil {
@@ -99,10 +101,10 @@ func (d *memDir) Remove(name string) error {
 	return d.change(Op{Kind: OpRemove, Name: name}, d.mustExist(name), nil)
 }
 
-func (d *memDir) Open(name string) (File, error)     { return d.open(name, false) }
-func (d *memDir) OpenRead(name string) (File, error) { return d.open(name, true) }
+func (d *memDir) Open(name string) (disk.File, error)     { return d.open(name, false) }
+func (d *memDir) OpenRead(name string) (disk.File, error) { return d.open(name, true) }
 
-func (d *memDir) open(name string, readOnly bool) (File, error) {
+func (d *memDir) open(name string, readOnly bool) (disk.File, error) {
 	asked, err := d.begin(Op{Kind: OpOpen, Name: name})
 	defer d.m.mu.Unlock()
 	if err != nil {

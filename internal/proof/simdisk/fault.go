@@ -1,10 +1,12 @@
-package disk
+package simdisk
 
 import (
 	"fmt"
 	"io/fs"
 	"strings"
 	"syscall"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // Fault is an error that happens once, at the next operation for which it is possible.
@@ -35,20 +37,11 @@ var faultNames = [faults]string{"sync fails", "write is cut short", "write is lo
 
 func (f Fault) String() string { return faultNames[f] }
 
-// Place is a part of a file.
-type Place struct {
-	File   string
-	Offset int64
-	Length int64
-}
-
-func (p Place) String() string { return fmt.Sprintf("%s [%d:+%d]", p.File, p.Offset, p.Length) }
-
 // Strike is a fault that has happened.
 type Strike struct {
 	Fault Fault
-	Place Place
-	To    Place // WriteMisdirected: where the bytes went
+	Place disk.Place
+	To    disk.Place // WriteMisdirected: where the bytes went
 }
 
 func (s Strike) String() string {
@@ -101,7 +94,8 @@ func (m *Mem) strikes(f Fault, name string) bool {
 
 // struckAt notes that a fault has happened.
 func (m *Mem) struckAt(f Fault, name string, at, n int64) {
-	m.struck = append(m.struck, Strike{Fault: f, Place: Place{name, at, n}})
+	place := disk.Place{File: name, Offset: at, Length: n}
+	m.struck = append(m.struck, Strike{Fault: f, Place: place})
 }
 
 // ioError is what a device that fails makes of an operation.

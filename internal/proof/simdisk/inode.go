@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 // sectorBytes is the size of a sector. An interrupted write may leave any state in a sector.
 const sectorBytes = 4096

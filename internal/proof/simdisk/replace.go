@@ -1,4 +1,4 @@
-package disk
+package simdisk
 
 // Wipe empties the disk, as if it were replaced by a new one. Open files can't be used any more.
 func (m *Mem) Wipe() { m.Restore(NewMem(0)) }

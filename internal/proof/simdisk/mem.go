@@ -1,10 +1,12 @@
-package disk
+package simdisk
 
 import (
 	"io/fs"
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
 // Mem is a directory in memory that loses what was not synced. Its behaviour depends only on its
@@ -62,7 +64,7 @@ func NewMem(seed uint64) *Mem {
 
 // Dir is the directory as a process that starts now sees it. It dies, with every file opened
 // through it, at the next Crash or Kill.
-func (m *Mem) Dir() Dir {
+func (m *Mem) Dir() disk.Dir {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return &memDir{m: m, life: m.life}
@@ -182,4 +184,10 @@ func (m *Mem) ask(op Op) error {
 		return nil
 	}
 	return hook(op)
+}
+
+func assert(ok bool, msg string) {
+	if !ok {
+		panic(msg)
+	}
 }
