@@ -11,12 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/authcmd"
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/command/devcmd"
 	"github.com/drystone-store/drystone/internal/command/recoverycmd"
 	"github.com/drystone-store/drystone/internal/command/servecmd"
-	"github.com/drystone-store/drystone/internal/command/settingscmd"
 	"github.com/drystone-store/drystone/internal/command/statuscmd"
 	"github.com/drystone-store/drystone/internal/protocol/server"
 )
@@ -55,9 +52,9 @@ func newRoot(g *cli.Globals) *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	group("run", devcmd.New(g), servecmd.New(g))
+	group("run", devCommand(g), servecmd.New(g))
 	group("use", cli.NewRequestCommand(g))
-	group("change", statuscmd.NewMember(g), statuscmd.NewLeader(g), settingscmd.New(g))
+	group("change", statuscmd.NewMember(g), statuscmd.NewLeader(g), settingsCommand(g))
 	group("change", recoverycmd.NewBackup(g), recoverycmd.NewRestore(g))
 	group("change", recoverycmd.NewRecover(g))
 	status := statuscmd.NewStatus(g)
@@ -65,7 +62,7 @@ func newRoot(g *cli.Globals) *cobra.Command {
 		return parseServeArgs(a, args)
 	})
 	group("look", status, recoverycmd.NewInspect(g), newExplainCommand(g))
-	group("change", authcmd.NewCert(g), authcmd.NewToken(g))
+	group("change", certCommand(g), tokenCommand(g))
 	root.AddCommand(newVersionCommand(g), newManualCommand(g))
 	if a.Commands != nil {
 		root.AddCommand(a.Commands(g)...)

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/goroutine"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/membership"
@@ -37,7 +36,7 @@ type Node struct {
 
 	isLogChecked bool // precheckDatabase has passed; used only by the steps of a start
 
-	appliers goroutine.Group // may run the program's code for the applier; see isReentrant
+	appliers goroutineGroup // may run the program's code for the applier; see isReentrant
 
 	leaderTerm    atomic.Uint64 // the last term in which this node knew the leader
 	leaderChanges atomic.Uint64

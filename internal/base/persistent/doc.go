@@ -1,6 +1,6 @@
 // Package persistent and the packages below it have the containers of the replicated state: the
-// ordered maps Packed and btree.Map, deque.Deque and arena.Arena. All can be copied in constant
-// time. So a snapshot is written by another goroutine while the state changes.
+// ordered maps Packed and btree.Map, and deque.Deque. All can be copied in constant time. So a
+// snapshot is written by another goroutine while the state changes.
 //
 // Packed also has a hash index, which makes most lookups take constant time (index.go).
 //

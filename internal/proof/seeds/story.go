@@ -6,13 +6,12 @@ import (
 
 	"github.com/drystone-store/drystone/internal/core/replica"
 	"github.com/drystone-store/drystone/internal/proof/sim"
-	"github.com/drystone-store/drystone/internal/proof/story"
 	"github.com/drystone-store/drystone/raft"
 )
 
 // tell runs a simulation, and returns its timeline in plain words.
 func tell(o sim.Options) (sim.Report, string) {
-	s, e := story.New(), &ear{}
+	s, e := newTimeline(), &ear{}
 	e.hears = func(node uint64, line string) {
 		m, words, ok := e.mishapOf(line)
 		switch {
@@ -26,9 +25,9 @@ func tell(o sim.Options) (sim.Report, string) {
 		case m.runs:
 			s.Starts(node)
 		case node > 0:
-			s.Tell(e.time(), story.Other, "node %d %s.", node, words)
+			s.Tell(e.time(), kindOther, "node %d %s.", node, words)
 		default:
-			s.Tell(e.time(), story.Other, "%s.", words)
+			s.Tell(e.time(), kindOther, "%s.", words)
 		}
 	}
 	e.listen(&o)
@@ -46,7 +45,7 @@ func tell(o sim.Options) (sim.Report, string) {
 	if o.Scenario != "" {
 		what = "scenario " + o.Scenario
 	}
-	return r, fmt.Sprintf("%d nodes, %s.\n\n%s\n%s\n%s\n", r.Nodes, what, story.Legend, s,
+	return r, fmt.Sprintf("%d nodes, %s.\n\n%s\n%s\n%s\n", r.Nodes, what, timelineLegend, s,
 		ending(&r))
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/core/operation"
-	"github.com/drystone-store/drystone/internal/protocol/history"
 	"github.com/drystone-store/drystone/internal/protocol/web"
 	"github.com/drystone-store/drystone/internal/protocol/web/webjson"
 	"github.com/drystone-store/drystone/internal/store/native"
@@ -18,14 +17,14 @@ var historyOperation = &operation.Description{
 }
 
 func addHistory(a *web.API) {
-	table := new(history.Table)
+	table := new(historyTable)
 	a.AddTask(func(stop <-chan struct{}) { table.Run(a.Gateway(), stop) })
 	a.Handle(historyOperation.Route, historyOperation, func(x *web.Exchange) {
 		serveHistory(x, table)
 	})
 }
 
-func serveHistory(x *web.Exchange, table *history.Table) {
+func serveHistory(x *web.Exchange, table *historyTable) {
 	name, ok := readName(x)
 	if !ok || !x.Check(x.Call.AuthorizeName(name)) {
 		return
@@ -39,7 +38,7 @@ func serveHistory(x *web.Exchange, table *history.Table) {
 	x.Send(http.StatusOK, web.JSONType, appendHistory(nil, samples))
 }
 
-func appendHistory(dst []byte, samples []history.Sample) []byte {
+func appendHistory(dst []byte, samples []historySample) []byte {
 	dst = append(dst, `{"samples":[`...)
 	for i, s := range samples {
 		if i > 0 {

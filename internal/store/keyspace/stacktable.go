@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"github.com/drystone-store/drystone/internal/base/persistent"
-	"github.com/drystone-store/drystone/internal/base/persistent/arena"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
@@ -18,7 +17,7 @@ import (
 // not searched.
 type stackTable struct {
 	numbers btree.Map[string, uint32] // each stack's index in arena, by name
-	arena   arena.Arena[*List]
+	arena   arena[*List]
 	// index is shared by all forks, and is correct only for the newest fork. It is never ranged over.
 	// It is nil once the table is frozen.
 	index map[string]*List
@@ -41,14 +40,14 @@ func (t *stackTable) search(name string) (*List, bool) {
 	if !found {
 		return nil, false
 	}
-	return arena.Get(&t.arena, int(number)), true
+	return getFromArena(&t.arena, int(number)), true
 }
 
 // From yields the stacks whose names are at least from, in the order of their names.
 func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 	return func(yield func(string, *List) bool) {
 		for name, number := range btree.From(&t.numbers, from) {
-			if !yield(name, arena.Get(&t.arena, int(number))) {
+			if !yield(name, getFromArena(&t.arena, int(number))) {
 				return
 			}
 		}
@@ -57,11 +56,11 @@ func (t *stackTable) From(from string) iter.Seq2[string, *List] {
 
 // fork makes later changes of t copy-on-write. An earlier copy of t may then only be read. It must
 // not use index, which it still shares with t; stacks.freeze sets that to nil.
-func (t *stackTable) fork() { t.numbers, t.arena = btree.Fork(&t.numbers), arena.Fork(&t.arena) }
+func (t *stackTable) fork() { t.numbers, t.arena = btree.Fork(&t.numbers), forkArena(&t.arena) }
 
 // add adds a stack with a new name.
 func (t *stackTable) add(l *List) {
-	l.number = uint32(arena.Add(&t.arena, l))
+	l.number = uint32(addToArena(&t.arena, l))
 	btree.Set(&t.numbers, l.name, l.number)
 	t.index[l.name] = l
 	t.peak = max(t.peak, len(t.index))
@@ -75,11 +74,11 @@ func (t *stackTable) set(l *List) {
 		return
 	}
 	l.number, t.index[l.name] = old.number, l
-	arena.Set(&t.arena, int(l.number), l)
+	setInArena(&t.arena, int(l.number), l)
 }
 
 func (t *stackTable) remove(l *List) {
-	arena.Remove(&t.arena, int(l.number))
+	removeFromArena(&t.arena, int(l.number))
 	btree.Delete(&t.numbers, l.name)
 	delete(t.index, l.name)
 	if t.peak > maxKept && len(t.index) < t.peak/4 { // a Go map never shrinks

@@ -1,4 +1,4 @@
-package devcmd
+package command
 
 import (
 	"cmp"
@@ -19,8 +19,8 @@ type devCommands struct {
 	options dev.Options
 }
 
-// New returns the dev command.
-func New(g *cli.Globals) *cobra.Command {
+// devCommand returns the dev command.
+func devCommand(g *cli.Globals) *cobra.Command {
 	d := &devCommands{Globals: g, program: g.App.DevProgram()}
 	o, engines := &d.options, g.App.EngineChoices()
 	var detach bool

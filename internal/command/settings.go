@@ -1,4 +1,4 @@
-package settingscmd
+package command
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// New returns the settings command.
-func New(g *cli.Globals) *cobra.Command {
+// settingsCommand returns the settings command.
+func settingsCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use: "settings", Short: "Show or change cluster-wide settings",
 		Long: `Show the cluster-wide settings. They affect how requests are applied, so they are

@@ -1,4 +1,4 @@
-package history
+package storehttp
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 // testNode is a real store without a cluster, with a table. Use it in a bubble of synctest.
 type testNode struct {
 	t     *testing.T
-	table Table
+	table historyTable
 	store *store.Store
 	ctx   statemachine.Context
 
@@ -59,10 +59,10 @@ func (n *testNode) QueryLocal(_ context.Context, _ time.Duration, query []byte) 
 	return api.ReadResult{View: view, StaleMs: n.staleMs}
 }
 
-// rounds waits for an Interval and takes a sample, so many times.
+// rounds waits for historyInterval and takes a sample, so many times.
 func (n *testNode) rounds(count int) {
 	for range count {
-		time.Sleep(Interval)
+		time.Sleep(historyInterval)
 		n.table.sample(n)
 	}
 }
@@ -115,7 +115,7 @@ func (n *testNode) createStacks(prefix string, count int) {
 	}
 }
 
-func (n *testNode) look(database int, name string) []Sample {
+func (n *testNode) look(database int, name string) []historySample {
 	return n.table.Look(native.QueueName{Database: database, Name: name}, time.Now())
 }
 

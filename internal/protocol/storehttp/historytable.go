@@ -1,14 +1,4 @@
-// Package history keeps the queue history, which is the last hour of each queue's counts, in the
-// memory of one node.
-//
-// A round samples all tracked queues with one read of the local state, so it causes neither a peer
-// message nor a log entry. A node that is not up to date skips the round. That leaves a gap, which
-// is better than a sample that shows the node's catching up as a peak of work.
-//
-// # Goroutines
-//
-// [Table.Run] takes the samples, on a goroutine of the server.
-package history
+package storehttp
 
 import (
 	"cmp"
@@ -21,20 +11,29 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-const (
-	// Interval is the time between two rounds of sampling.
-	Interval = 15 * time.Second
-	// Span is how long a sample is kept.
-	Span = time.Hour
-	// MaxQueues is the maximum number of queues that have a history. Their samples and names take at
-	// most 8 MB.
-	MaxQueues = 1000
+// This file keeps the queue history, which is the last hour of each queue's counts, in the
+// memory of one node.
+//
+// A round samples all tracked queues with one read of the local state, so it causes neither a peer
+// message nor a log entry. A node that is not up to date skips the round. That leaves a gap, which
+// is better than a sample that shows the node's catching up as a peak of work.
+//
+// historyTable.Run takes the samples, on a goroutine of the server.
 
-	maxRounds = int(Span/Interval) + 1
+const (
+	// historyInterval is the time between two rounds of sampling.
+	historyInterval = 15 * time.Second
+	// historySpan is how long a sample is kept.
+	historySpan = time.Hour
+	// maxHistoryQueues is the maximum number of queues that have a history. Their samples and names
+	// take at most 8 MB.
+	maxHistoryQueues = 1000
+
+	maxRounds = int(historySpan/historyInterval) + 1
 )
 
-// Sample has the counts of a queue at one time.
-type Sample struct {
+// historySample has the counts of a queue at one time.
+type historySample struct {
 	At           time.Time // on this node's wall clock
 	Waiting      uint64
 	Held         bool // paused or rate-limited; see native.QueueSample
@@ -42,9 +41,9 @@ type Sample struct {
 	Done, Failed uint64
 }
 
-// Table holds the queue histories of a node. The zero value is empty. It is safe for concurrent
-// use.
-type Table struct {
+// historyTable holds the queue histories of a node. The zero value is empty. It is safe for
+// concurrent use.
+type historyTable struct {
 	mu     sync.Mutex
 	rounds []time.Time // oldest first
 	queues map[native.QueueName]*series
@@ -57,10 +56,10 @@ type Table struct {
 
 // series is the history of one queue.
 type series struct {
-	// points has one point for each of the last rounds. The times are in Table.rounds.
+	// points has one point for each of the last rounds. The times are in historyTable.rounds.
 	points []point
 
-	lastLookup uint64 // Table.lookups at the last Look for this queue, or 0
+	lastLookup uint64 // historyTable.lookups at the last Look for this queue, or 0
 	// missing counts the consecutive rounds, up to the last one, in which the queue did not exist.
 	missing    int
 	hasWorkers bool
@@ -77,8 +76,8 @@ const (
 )
 
 // Look returns the history of a queue, oldest first, or nil if the queue is not tracked. It also
-// gives the queue priority when more than MaxQueues queues compete for the table.
-func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
+// gives the queue priority when more than maxHistoryQueues queues compete for the table.
+func (t *historyTable) Look(name native.QueueName, now time.Time) []historySample {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lookups++
@@ -89,17 +88,17 @@ func (t *Table) Look(name native.QueueName, now time.Time) []Sample {
 	}
 	s.lastLookup = t.lookups
 
-	samples := make([]Sample, 0, len(s.points))
+	samples := make([]historySample, 0, len(s.points))
 	for i, at := range t.rounds[len(t.rounds)-len(s.points):] {
-		if now.Sub(at) <= Span {
+		if now.Sub(at) <= historySpan {
 			samples = append(samples, s.points[i].sampleAt(at))
 		}
 	}
 	return samples
 }
 
-func (p point) sampleAt(at time.Time) Sample {
-	s := Sample{At: at, Waiting: p.waiting &^ heldBit, Held: p.waiting&heldBit != 0}
+func (p point) sampleAt(at time.Time) historySample {
+	s := historySample{At: at, Waiting: p.waiting &^ heldBit, Held: p.waiting&heldBit != 0}
 	if p.done != noTotals {
 		s.HasTotals = true
 		s.Done = p.done
@@ -108,11 +107,11 @@ func (p point) sampleAt(at time.Time) Sample {
 	return s
 }
 
-func (t *Table) request(name native.QueueName) {
+func (t *historyTable) request(name native.QueueName) {
 	if t.requested == nil {
 		t.requested = map[native.QueueName]uint64{}
 	}
-	if len(t.requested) < MaxQueues {
+	if len(t.requested) < maxHistoryQueues {
 		t.requested[cloneName(name)] = t.lookups
 	}
 }
@@ -124,7 +123,7 @@ func cloneName(name native.QueueName) native.QueueName {
 }
 
 // names returns the queues that the next round must read.
-func (t *Table) names() []native.QueueName {
+func (t *historyTable) names() []native.QueueName {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	names := make([]native.QueueName, 0, len(t.queues)+len(t.requested))
@@ -145,13 +144,13 @@ type candidate struct {
 
 // record stores the samples of one round, and drops the queues that no longer have a place in the
 // table. samples must list every tracked queue first, and then the untracked queues.
-func (t *Table) record(at time.Time, samples []native.QueueSample) {
+func (t *historyTable) record(at time.Time, samples []native.QueueSample) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	candidates := t.rank(samples)
 	for i, c := range candidates {
 		name := c.sample.QueueName
-		if i >= MaxQueues || c.missing >= maxRounds {
+		if i >= maxHistoryQueues || c.missing >= maxRounds {
 			delete(t.queues, name)
 			continue
 		}
@@ -168,9 +167,9 @@ func (t *Table) record(at time.Time, samples []native.QueueSample) {
 }
 
 // rank returns the candidates for the table: the tracked queues, and the untracked queues that
-// exist. If there are more than MaxQueues, it sorts them with compareCandidates, and a tracked
-// queue wins a tie against an untracked one.
-func (t *Table) rank(samples []native.QueueSample) []candidate {
+// exist. If there are more than maxHistoryQueues, it sorts them with compareCandidates, and a
+// tracked queue wins a tie against an untracked one.
+func (t *historyTable) rank(samples []native.QueueSample) []candidate {
 	candidates := make([]candidate, 0, len(samples))
 	for i := range samples {
 		sample := &samples[i]
@@ -190,7 +189,7 @@ func (t *Table) rank(samples []native.QueueSample) []candidate {
 		}
 		candidates = append(candidates, candidate{s, sample})
 	}
-	if len(candidates) > MaxQueues {
+	if len(candidates) > maxHistoryQueues {
 		slices.SortStableFunc(candidates, compareCandidates)
 	}
 	return candidates
@@ -210,7 +209,7 @@ func compareCandidates(a, b candidate) int {
 	return 1
 }
 
-func (t *Table) track(name native.QueueName, s *series) {
+func (t *historyTable) track(name native.QueueName, s *series) {
 	if t.queues == nil {
 		t.queues = map[native.QueueName]*series{}
 	}
@@ -241,9 +240,9 @@ func (s *series) add(sample *native.QueueSample) {
 
 // addRound appends the time of a round. If the wall clock was set back, it moves the earlier rounds
 // back too, so that the samples stay in order.
-func (t *Table) addRound(at time.Time) {
+func (t *historyTable) addRound(at time.Time) {
 	if n := len(t.rounds); n > 0 && !at.After(t.rounds[n-1]) {
-		step := at.Add(-Interval).Sub(t.rounds[n-1])
+		step := at.Add(-historyInterval).Sub(t.rounds[n-1])
 		for i := range t.rounds {
 			t.rounds[i] = t.rounds[i].Add(step)
 		}

@@ -1,4 +1,4 @@
-package authcmd
+package command
 
 import (
 	"errors"
@@ -20,8 +20,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 )
 
-// NewCert returns the cert command.
-func NewCert(g *cli.Globals) *cobra.Command {
+// certCommand returns the cert command.
+func certCommand(g *cli.Globals) *cobra.Command {
 	c := cli.Parent(&cobra.Command{Use: "cert", Short: "Create the certificates of a secure cluster"})
 	c.AddCommand(&cobra.Command{
 		Use:   "init DIR",

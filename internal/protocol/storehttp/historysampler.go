@@ -1,4 +1,4 @@
-package history
+package storehttp
 
 import (
 	"context"
@@ -12,15 +12,15 @@ import (
 // maxTimeError bounds the duration of a round, and the age of the state that it reads.
 const maxTimeError = 2 * time.Second
 
-// Node is the node whose queues are sampled: a *gateway.Gateway, or a fake in tests.
-type Node interface {
+// sampledNode is the node whose queues are sampled: a *gateway.Gateway, or a fake in tests.
+type sampledNode interface {
 	CheckReady(ctx context.Context) *gateway.Error
 	QueryLocal(ctx context.Context, timeout time.Duration, query []byte) api.ReadResult
 }
 
-// Run samples the queues of a node every Interval, until stop is closed.
-func (t *Table) Run(node Node, stop <-chan struct{}) {
-	ticker := time.NewTicker(Interval)
+// Run samples the queues of a node every historyInterval, until stop is closed.
+func (t *historyTable) Run(node sampledNode, stop <-chan struct{}) {
+	ticker := time.NewTicker(historyInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -33,7 +33,7 @@ func (t *Table) Run(node Node, stop <-chan struct{}) {
 }
 
 // sample records one round, unless the node is not up to date or answers too late.
-func (t *Table) sample(node Node) {
+func (t *historyTable) sample(node sampledNode) {
 	ctx := context.Background()
 	start := time.Now()
 	if node.CheckReady(ctx) != nil {

@@ -1,6 +1,4 @@
-// Package story tells a run of a cluster in plain words: who led, what went wrong, what was rolled
-// back. It tells the beginning and the end, and sums up what is between them.
-package story
+package seeds
 
 import (
 	"fmt"
@@ -12,8 +10,11 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-// Story gathers what happens. Times are those since the run began, and never go back.
-type Story struct {
+// This file tells a run of a cluster in plain words: who led, what went wrong, what was rolled
+// back. It tells the beginning and the end, and sums up what is between them.
+
+// timeline gathers what happens. Times are those since the run began, and never go back.
+type timeline struct {
 	told   []*sentence
 	nodes  map[uint64]*node
 	leader uint64    // the last that won
@@ -25,19 +26,19 @@ type Story struct {
 type sentence struct {
 	at   time.Duration
 	text string
-	kind Kind
+	kind sentenceKind
 }
 
-// Kind is what a sentence is counted as, when it is not told.
-type Kind uint8
+// sentenceKind is what a sentence is counted as, when it is not told.
+type sentenceKind uint8
 
 // Kinds of sentences.
 const (
-	Election Kind = iota
-	Crash
-	Cut
-	Rollback
-	Other // counts as nothing
+	kindElection sentenceKind = iota
+	kindCrash
+	kindCut
+	kindRollback
+	kindOther // counts as nothing
 
 	kinds
 )
@@ -59,10 +60,10 @@ type node struct {
 	vain int       // starts that came to nothing
 }
 
-// New returns a story in which nothing has happened.
-func New() *Story { return &Story{nodes: map[uint64]*node{}} }
+// newTimeline returns a story in which nothing has happened.
+func newTimeline() *timeline { return &timeline{nodes: map[uint64]*node{}} }
 
-func (s *Story) node(id uint64) *node {
+func (s *timeline) node(id uint64) *node {
 	n := s.nodes[id]
 	if n == nil {
 		n = &node{runs: true}
@@ -72,7 +73,7 @@ func (s *Story) node(id uint64) *node {
 }
 
 // Tell adds a sentence.
-func (s *Story) Tell(at time.Duration, k Kind, format string, args ...any) *sentence {
+func (s *timeline) Tell(at time.Duration, k sentenceKind, format string, args ...any) *sentence {
 	t := &sentence{at, capital(fmt.Sprintf(format, args...)), k}
 	s.told = append(s.told, t)
 	return t
@@ -86,7 +87,7 @@ func capital(text string) string {
 }
 
 // Decided takes a decision of a node.
-func (s *Story) Decided(at time.Duration, e *raft.Event) {
+func (s *timeline) Decided(at time.Duration, e *raft.Event) {
 	if e.Kind != raft.EventDecided {
 		return
 	}
@@ -116,22 +117,22 @@ func (s *Story) Decided(at time.Duration, e *raft.Event) {
 	case raft.MajorityVoted:
 		s.wins(id, n)
 	case raft.QuorumSilent:
-		s.Tell(at, Other, "node %d lost contact with the majority and stepped down.", id)
+		s.Tell(at, kindOther, "node %d lost contact with the majority and stepped down.", id)
 	case raft.DiskHangs:
-		s.Tell(at, Other, "node %d stepped down, because its disk was stalled.", id)
+		s.Tell(at, kindOther, "node %d stepped down, because its disk was stalled.", id)
 	case raft.LeaderRemoved:
-		s.Tell(at, Other, "node %d was removed from the cluster and stepped down.", id)
+		s.Tell(at, kindOther, "node %d was removed from the cluster and stepped down.", id)
 	case raft.Conflicts:
-		s.Tell(at, Rollback, "node %d rolled back its uncommitted entries from index %d on, and "+
+		s.Tell(at, kindRollback, "node %d rolled back its uncommitted entries from index %d on, and "+
 			"replaced them with those of node %d.", id, e.A.Index, e.Peer)
 	case raft.SnapshotSaved:
-		s.Tell(at, Other, "node %d was far behind, and installed a snapshot up to index %d.", id,
+		s.Tell(at, kindOther, "node %d was far behind, and installed a snapshot up to index %d.", id,
 			e.A.Index)
 	}
 }
 
 // wins tells of an election, as of when the winner stood.
-func (s *Story) wins(id uint64, n *node) {
+func (s *timeline) wins(id uint64, n *node) {
 	text := fmt.Sprintf("node %d %s and became a candidate in term %d. ", id, n.why, n.term)
 	if s.vain > 2 {
 		text = fmt.Sprintf("after %d elections without a winner, ", s.vain-1) + text
@@ -141,12 +142,12 @@ func (s *Story) wins(id uint64, n *node) {
 	} else {
 		text += capital(words.Nodes(n.voters)) + " voted for it, and it became leader."
 	}
-	s.Tell(n.stands, Election, "%s", text)
+	s.Tell(n.stands, kindElection, "%s", text)
 	s.leader, s.vain, n.why = id, 0, ""
 }
 
 // Falls tells that a node went down, or was frozen: how is a sentence without its subject.
-func (s *Story) Falls(at time.Duration, id uint64, how string) {
+func (s *timeline) Falls(at time.Duration, id uint64, how string) {
 	n := s.node(id)
 	if n.fell != nil {
 		if n.runs { // it had just started
@@ -159,13 +160,13 @@ func (s *Story) Falls(at time.Duration, id uint64, how string) {
 	if s.leader == id {
 		led = ", the leader,"
 	}
-	n.fell, n.runs, n.vain, n.why = s.Tell(at, Crash, "node %d%s %s.", id, led, how), false, 0, ""
+	n.fell, n.runs, n.vain, n.why = s.Tell(at, kindCrash, "node %d%s %s.", id, led, how), false, 0, ""
 }
 
 // Starts says that the process of a node runs again. It is back once it decides something.
-func (s *Story) Starts(id uint64) { s.node(id).runs = true }
+func (s *timeline) Starts(id uint64) { s.node(id).runs = true }
 
-func (s *Story) returns(at time.Duration, n *node) {
+func (s *timeline) returns(at time.Duration, n *node) {
 	n.fell.text += " It recovered after " + span(at-n.fell.at)
 	if n.vain > 0 {
 		n.fell.text += ", and " + words.Plural(n.vain, "failed restart")
@@ -175,7 +176,7 @@ func (s *Story) returns(at time.Duration, n *node) {
 }
 
 // Network says how the network is: a sentence, or "" if all is well with it.
-func (s *Story) Network(at time.Duration, how string) {
+func (s *timeline) Network(at time.Duration, how string) {
 	if s.cut != nil && s.cut.text == capital(how) {
 		return
 	}
@@ -188,7 +189,7 @@ func (s *Story) Network(at time.Duration, how string) {
 	}
 	s.cut = nil
 	if how != "" {
-		s.cut = s.Tell(at, Cut, "%s", how)
+		s.cut = s.Tell(at, kindCut, "%s", how)
 	}
 }
 
@@ -202,8 +203,8 @@ func span(d time.Duration) string {
 	return seconds(d)
 }
 
-// Legend explains the terms that a story uses.
-const Legend = `Legend (times are simulated)
+// timelineLegend explains the terms that a story uses.
+const timelineLegend = `Legend (times are simulated)
   term       a numbered period that starts with an election and has at most one leader
   candidate  a node that requests votes; it becomes leader if a majority votes for it
   committed  stored by a majority and never lost; an uncommitted entry can be rolled back
@@ -215,7 +216,7 @@ const Legend = `Legend (times are simulated)
 const firstTold, lastTold = 30, 10
 
 // String is the story so far, a line for each sentence.
-func (s *Story) String() string {
+func (s *timeline) String() string {
 	slices.SortStableFunc(s.told, func(a, b *sentence) int { return int(a.at - b.at) })
 	first, between, last := s.told, []*sentence(nil), []*sentence(nil)
 	if n := len(s.told); n > firstTold+lastTold+1 {
@@ -244,7 +245,7 @@ func sum(all []*sentence) string {
 		counts[t.kind]++
 	}
 	var parts []string
-	for k, names := range kindNames[:Other] {
+	for k, names := range kindNames[:kindOther] {
 		if n := counts[k]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, names[min(n, 2)-1]))
 		}

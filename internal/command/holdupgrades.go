@@ -1,4 +1,4 @@
-package settingscmd
+package command
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package goroutine
+package node
 
 import "testing"
 
@@ -10,7 +10,7 @@ func atDepth(depth int, f func() bool) bool {
 }
 
 func TestGroupHasOnlyItsOwnGoroutines(t *testing.T) {
-	var own, other Group
+	var own, other goroutineGroup
 	for _, depth := range []int{0, 200} {
 		own.Run(func() {
 			if !atDepth(depth, own.HasCurrent) || atDepth(depth, other.HasCurrent) {

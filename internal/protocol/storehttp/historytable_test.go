@@ -1,4 +1,4 @@
-package history
+package storehttp
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func withNode(t *testing.T, test func(n *testNode)) {
 }
 
 // secondsSince returns the time of each sample.
-func secondsSince(start time.Time, samples []Sample) (seconds []int) {
+func secondsSince(start time.Time, samples []historySample) (seconds []int) {
 	for _, s := range samples {
 		seconds = append(seconds, int(s.At.Sub(start).Seconds()))
 	}
@@ -98,7 +98,7 @@ func TestHistoryFindsAWorkedQueueAfterAQueueOfAnotherDatabase(t *testing.T) {
 	withNode(t, func(n *testNode) {
 		n.eval("redis.call('select', 3) redis.call('rpush', 'list', 1)")
 		n.rounds(1)
-		n.createStacks("plain", MaxQueues)
+		n.createStacks("plain", maxHistoryQueues)
 		n.push("worked", 1)
 		n.failJob("worked")
 		n.rounds(1)
@@ -216,7 +216,7 @@ func TestRunLeavesAGapWhileTheNodeIsNotUpToDate(t *testing.T) {
 }
 
 func TestHistoryStaysInOrderWhenTheClockIsSetBack(t *testing.T) {
-	var table Table
+	var table historyTable
 	name := native.QueueName{Name: "q"}
 	start := time.Unix(1e9, 0)
 	for _, second := range []time.Duration{600, 615, 100, 115, 115} {
@@ -239,7 +239,7 @@ func TestFullTablePrefersLookedAtAndWorkedQueues(t *testing.T) {
 		n.rounds(2)
 		n.want(0, "plain4999", "1/0/0 1/0/0")
 		n.want(0, "worked", "1/0/1 1/0/1")
-		if n.isTracked("a-new-one") || len(n.table.queues) != MaxQueues {
+		if n.isTracked("a-new-one") || len(n.table.queues) != maxHistoryQueues {
 			n.t.Errorf("%d queues are tracked, and a new plain stack: %v", len(n.table.queues),
 				n.isTracked("a-new-one"))
 		}
@@ -248,7 +248,7 @@ func TestFullTablePrefersLookedAtAndWorkedQueues(t *testing.T) {
 		}
 
 		// The queue that was looked at first is the first to go.
-		for i := range MaxQueues - 1 {
+		for i := range maxHistoryQueues - 1 {
 			n.look(0, fmt.Sprintf("plain%04d", 2000+i))
 		}
 		n.rounds(1)
@@ -260,7 +260,7 @@ func TestFullTablePrefersLookedAtAndWorkedQueues(t *testing.T) {
 
 func TestFullTableDropsVanishedQueuesFirst(t *testing.T) {
 	withNode(t, func(n *testNode) {
-		n.createStacks("reply", MaxQueues)
+		n.createStacks("reply", maxHistoryQueues)
 		n.rounds(1)
 		for _, name := range []string{"reply0001", "reply0002"} {
 			n.write(native.DeleteStack{Stack: name})
@@ -276,16 +276,16 @@ func TestFullTableDropsVanishedQueuesFirst(t *testing.T) {
 
 func TestMissingNamesDisplaceNoHistory(t *testing.T) {
 	withNode(t, func(n *testNode) {
-		n.createStacks("q", MaxQueues)
+		n.createStacks("q", maxHistoryQueues)
 		n.rounds(1)
 		for i := range 5000 {
 			n.look(0, fmt.Sprint("mistyped", i))
 		}
 		n.rounds(1)
-		if n.lastSampled != 2*MaxQueues || len(n.table.requested) > 0 {
+		if n.lastSampled != 2*maxHistoryQueues || len(n.table.requested) > 0 {
 			n.t.Errorf("the round has read %d names, and left %d", n.lastSampled, len(n.table.requested))
 		}
-		for i := range MaxQueues {
+		for i := range maxHistoryQueues {
 			n.want(0, fmt.Sprintf("q%04d", i), "1/0/0 1/0/0")
 		}
 	})
@@ -315,15 +315,15 @@ func liveHeap() int {
 func TestLargestTableTakes8MB(t *testing.T) {
 	slow.Long(t)
 	withNode(t, func(n *testNode) {
-		n.createStacks(strings.Repeat("q", keyspace.MaxNameBytes-4), MaxQueues)
+		n.createStacks(strings.Repeat("q", keyspace.MaxNameBytes-4), maxHistoryQueues)
 		before := liveHeap()
 		n.rounds(300)
-		for i := range 2 * MaxQueues {
+		for i := range 2 * maxHistoryQueues {
 			n.look(0, fmt.Sprintf("%0512d", i))
 		}
 		bytes := liveHeap() - before
 		n.t.Logf("%d queues take %d bytes", len(n.table.queues), bytes)
-		if bytes > 8_000_000 || len(n.table.queues) != MaxQueues {
+		if bytes > 8_000_000 || len(n.table.queues) != maxHistoryQueues {
 			n.t.Error("want 1,000 queues in at most 8 MB")
 		}
 	})

@@ -1,4 +1,4 @@
-package arena
+package keyspace
 
 import (
 	"maps"
@@ -8,11 +8,11 @@ import (
 
 // An arena agrees with a Go map, and so does the arena that it was forked from.
 func TestArenaModel(t *testing.T) {
-	var arena, frozen Arena[int]
+	var current, frozen arena[int]
 	want, wantFrozen := map[int]int{}, map[int]int{}
-	check := func(a *Arena[int], want map[int]int) {
+	check := func(a *arena[int], want map[int]int) {
 		for number, v := range want {
-			if got := Get(a, number); got != v {
+			if got := getFromArena(a, number); got != v {
 				t.Fatalf("number %d has %d, want %d", number, got, v)
 			}
 		}
@@ -24,25 +24,25 @@ func TestArenaModel(t *testing.T) {
 		switch {
 		case step%200 == 0:
 			check(&frozen, wantFrozen)
-			check(&arena, want)
-			frozen, wantFrozen = arena, maps.Clone(want)
-			arena = Fork(&frozen)
+			check(&current, want)
+			frozen, wantFrozen = current, maps.Clone(want)
+			current = forkArena(&frozen)
 		case !used:
-			number = Add(&arena, step)
+			number = addToArena(&current, step)
 			if _, taken := want[number]; taken {
 				t.Fatalf("number %d is given out twice", number)
 			}
 			want[number] = step
 		case step%2 == 0:
-			Set(&arena, number, step)
+			setInArena(&current, number, step)
 			want[number] = step
 		default:
-			Remove(&arena, number)
+			removeFromArena(&current, number)
 			delete(want, number)
 		}
 		peak = max(peak, len(want))
 	}
-	if arena.next != peak {
-		t.Errorf("%d numbers were used for at most %d values", arena.next, peak)
+	if current.next != peak {
+		t.Errorf("%d numbers were used for at most %d values", current.next, peak)
 	}
 }

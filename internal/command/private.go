@@ -1,4 +1,4 @@
-package authcmd
+package command
 
 import (
 	"github.com/spf13/cobra"

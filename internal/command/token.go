@@ -1,4 +1,4 @@
-package authcmd
+package command
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ import (
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
 
-// NewToken returns the token command.
-func NewToken(g *cli.Globals) *cobra.Command {
+// tokenCommand returns the token command.
+func tokenCommand(g *cli.Globals) *cobra.Command {
 	var role, prefix, path string
 	add := &cobra.Command{
 		Use:   "add NAME --role ROLE --tokens FILE",

@@ -1,4 +1,4 @@
-package story
+package seeds
 
 import (
 	"slices"
@@ -9,8 +9,8 @@ import (
 	"github.com/drystone-store/drystone/raft"
 )
 
-func TestStory(t *testing.T) {
-	s := New()
+func TestTimeline(t *testing.T) {
+	s := newTimeline()
 	at := time.Duration(0)
 	decided := func(node raft.NodeID, term raft.Term, why raft.Reason, peer raft.NodeID) {
 		at += 100 * time.Millisecond

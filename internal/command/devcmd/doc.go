@@ -1,3 +1,0 @@
-// Package devcmd implements the command dev and its subcommands. Package dev supervises the cluster
-// that they control.
-package devcmd
