@@ -1,5 +1,5 @@
-// Package bind opens the TCP ports of a node. It retries a busy port, and its errors name the
-// process that uses the port.
+// Package bind opens the TCP ports of a node. It retries a busy port, and a host name that does not
+// resolve yet.
 package bind
 
 import (
@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -55,13 +54,12 @@ func Listen(ctx context.Context, purpose, address string, notify func(message st
 		}
 		if !notified && time.Since(start) > busyTimeout {
 			_, port, _ := net.SplitHostPort(address)
-			owner := findOwner(port)
-			if !owner.transient {
+			if !hasOnlyConnections(port) {
 				return nil, Error(purpose, address, err)
 			}
 			notified = true
-			notify(fmt.Sprintf("port %s (%s) is in use by %s; waiting for it to become free", port,
-				purpose, owner.description))
+			notify(fmt.Sprintf("port %s (%s) is in use by a connection; waiting for it to become free",
+				port, purpose))
 		}
 		select {
 		case <-ctx.Done():
@@ -106,14 +104,14 @@ var listen = new(net.ListenConfig).Listen
 func Error(purpose, address string, err error) error {
 	_, port, _ := net.SplitHostPort(address)
 	switch {
+	case errors.Is(err, syscall.EADDRINUSE) && hasOnlyConnections(port):
+		return failure.New("port %s (%s) is in use by a connection", port, purpose).
+			WithNext("No process is listening on it. Retry in a minute, or choose a port outside the " +
+				"ephemeral range:\nbelow 32768 on most machines.")
 	case errors.Is(err, syscall.EADDRINUSE):
-		owner := findOwner(port)
-		f := failure.New("port %s (%s) is in use by %s", port, purpose, owner.description)
-		if owner.transient {
-			return f.WithNext("No process is listening on it. Retry in a minute, or choose a port " +
-				"outside the ephemeral range:\nbelow 32768 on most machines.")
-		}
-		return f.WithNext("Stop that program, or choose another port.")
+		return failure.New("port %s (%s) is in use by another program", port, purpose).
+			WithNext("Stop that program, or choose another port. On Linux, `ss -ltnp 'sport = :%s'` "+
+				"names it.", port)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return failure.New("%s address %s does not belong to this machine", purpose, address)
 	case errors.Is(err, syscall.EACCES):
@@ -125,80 +123,24 @@ func Error(purpose, address string, err error) error {
 	return failure.New("cannot listen on %s address %s: %s", purpose, address, words.Cause(err))
 }
 
-// owner is the listener or connection that occupies a port.
-type owner struct {
-	description string
-	transient   bool // the owner is a connection, not a listener, so the port will become free
-}
-
-// findOwner searches /proc for the listener or connection that uses a TCP port. If this user may
-// not inspect the owning process, the description is "another program".
-func findOwner(port string) owner {
-	const (
-		stateTimeWait = "06"
-		stateListen   = "0A"
-	)
-	unknown := owner{description: "another program"}
-	n, err := strconv.Atoi(port)
-	if err != nil {
-		return unknown
-	}
-	sockets := socketsAt(n)
-	if socket, listening := sockets[stateListen]; listening {
-		return owner{description: describeProcess(socket, unknown.description)}
-	}
-	for state, socket := range sockets {
-		if state != stateTimeWait {
-			return owner{"a connection of " + describeProcess(socket, unknown.description), true}
-		}
-	}
-	if len(sockets) > 0 {
-		return owner{"a connection that was closed recently", true}
-	}
-	return unknown
-}
-
-// describeProcess returns the PID and command line of the process that has a socket open, or
-// fallback if it finds none.
-func describeProcess(socket, fallback string) string {
-	links, _ := filepath.Glob("/proc/[0-9]*/fd/*")
-	for _, link := range links {
-		if target, err := os.Readlink(link); err != nil || target != socket {
+// hasOnlyConnections reports whether connections use a TCP port, and no listener does. The port
+// will then become free. It returns false on a system without /proc.
+func hasOnlyConnections(port string) bool {
+	const localAddress, state, stateListen = 1, 3, "0A" // two columns of the table, and a state
+	number, _ := strconv.Atoi(port)
+	suffix := fmt.Sprintf(":%04X", number)
+	v4, _ := os.ReadFile("/proc/net/tcp")
+	v6, _ := os.ReadFile("/proc/net/tcp6")
+	isUsed := false
+	for line := range strings.Lines(string(v4) + string(v6)) {
+		socket := strings.Fields(line)
+		if len(socket) <= state || !strings.HasSuffix(socket[localAddress], suffix) {
 			continue
 		}
-		pid := strings.Split(link, "/")[2]
-		command, _ := os.ReadFile("/proc/" + pid + "/cmdline")
-		cmdline := strings.TrimSpace(strings.ReplaceAll(string(command), "\x00", " "))
-		if cmdline == "" {
-			return "process " + pid
+		if socket[state] == stateListen {
+			return false
 		}
-		if len(cmdline) > 80 {
-			cmdline = cmdline[:80] + "…"
-		}
-		return fmt.Sprintf("process %s (%s)", pid, cmdline)
+		isUsed = true
 	}
-	return fallback
-}
-
-// socketsAt returns the sockets that use a local port, at most one for each TCP state. The map's
-// keys are the state codes of /proc/net/tcp, and its values are names such as "socket:[123]".
-func socketsAt(port int) map[string]string {
-	sockets := map[string]string{}
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, err := os.ReadFile(table)
-		if err != nil {
-			continue
-		}
-		for line := range strings.Lines(string(text)) {
-			field := strings.Fields(line)
-			if len(field) < 10 {
-				continue
-			}
-			_, hex, _ := strings.Cut(field[1], ":")
-			if n, err := strconv.ParseUint(hex, 16, 16); err == nil && int(n) == port {
-				sockets[field[3]] = "socket:[" + field[9] + "]"
-			}
-		}
-	}
-	return sockets
+	return isUsed
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -33,7 +32,7 @@ func connect(t *testing.T, l net.Listener) (local, remote net.Conn, port int) {
 }
 
 // TestListenPortOfConnection checks that Listen waits for a port that an outgoing connection uses,
-// and that the owner is identified, also in TIME_WAIT.
+// and that such a port, also in TIME_WAIT, is told from that of a listener.
 func TestListenPortOfConnection(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -48,9 +47,8 @@ func TestListenPortOfConnection(t *testing.T) {
 	}
 
 	local, remote, openPort := connect(t, l)
-	got := findOwner(strconv.Itoa(openPort))
-	if !got.transient || !strings.HasPrefix(got.description, "a connection of process ") {
-		t.Errorf("the port of a connection is held by %+v", got)
+	if !hasOnlyConnections(strconv.Itoa(openPort)) {
+		t.Error("the port of a connection will not become free")
 	}
 	bound := make(chan error)
 	go func() {
@@ -67,13 +65,12 @@ func TestListenPortOfConnection(t *testing.T) {
 
 	local, remote, closedPort := connect(t, l)
 	closeBoth(local, remote)
-	got = findOwner(strconv.Itoa(closedPort))
-	if !got.transient || got.description != "a connection that was closed recently" {
-		t.Errorf("the port of a closed connection is held by %+v", got)
+	if !hasOnlyConnections(strconv.Itoa(closedPort)) {
+		t.Error("the port of a closed connection will not become free")
 	}
 
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	if got := findOwner(port); got.transient || !strings.HasPrefix(got.description, "process ") {
-		t.Errorf("the port of a listener is held by %+v", got)
+	if hasOnlyConnections(port) {
+		t.Error("the port of a listener will become free")
 	}
 }
