@@ -4,7 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/mattn/go-runewidth"
 )
 
 const (
@@ -100,6 +101,6 @@ func fill(prefix, text string, width int) string {
 	return b.String() + strings.TrimRight(line, " ") + "\n"
 }
 
-func columns(text string) int { return utf8.RuneCountInString(text) }
+func columns(text string) int { return runewidth.StringWidth(text) }
 
 func spaces(n int) string { return strings.Repeat(" ", n) }
