@@ -14,6 +14,7 @@ require (
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.uber.org/zap v1.28.0
 	golang.org/x/sys v0.51.0
+	gonum.org/v1/gonum v0.18.0
 	google.golang.org/grpc v1.86.0
 )
 

@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"math"
+
+	"gonum.org/v1/gonum/stat"
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // ratio is a quotient of two totals, with its 95 % confidence interval.
@@ -24,16 +27,9 @@ func estimateRatio(ours, theirs []float64) ratio {
 		squares += math.Pow(ours[i]-r.value*theirs[i], 2)
 	}
 	n := float64(len(ours))
-	r.margin = studentT(len(ours)-1) * math.Sqrt(squares/(n-1)/n) / mean(theirs)
+	studentT := distuv.StudentsT{Sigma: 1, Nu: n - 1}
+	r.margin = studentT.Quantile(0.975) * math.Sqrt(squares/(n-1)/n) / mean(theirs)
 	return r
-}
-
-// studentT returns the 97.5th percentile of Student's t distribution, to within 1 %.
-func studentT(degrees int) float64 {
-	if degrees <= 2 {
-		return []float64{12.71, 4.30}[degrees-1]
-	}
-	return 1.96 + 2.4/(float64(degrees)-1.04)
 }
 
 // inverse returns the reciprocal, with the same relative margin.
@@ -52,10 +48,4 @@ func (r ratio) String() string {
 	return fmt.Sprintf("%.*f ± %.*f", decimals, r.value, decimals, r.margin)
 }
 
-func mean(values []float64) float64 {
-	var sum float64
-	for _, v := range values {
-		sum += v
-	}
-	return sum / float64(len(values))
-}
+func mean(values []float64) float64 { return stat.Mean(values, nil) }
