@@ -83,7 +83,7 @@ test: ## go test ./..., with the slowest tests and those that were left out
 	@$(SUITE) unit
 
 test-slow: ## the slow tests, the race detector and the browser; PARTS='e2e race'
-	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients race browser)
+	@$(SUITE) $(or $(PARTS),simulator e2e framework commands clients handover race browser)
 
 # Without a BASE, the changes are those that the upstream branch lacks, or else the uncommitted ones.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [e2e, lint, clients, simulator, unit, framework, browser, commands, race]
+        part: [e2e, lint, clients, simulator, unit, framework, browser, commands, handover, race]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -25,7 +25,7 @@ const handoverClients = 8 // of each kind
 // `make failover ONLY=resp-wait` has 30 transfers and 15 stops, with a wait of 0 and of 20 s. The
 // test fails if a job is lost or doubled, or if a client gets an error. It can fail on an
 // overloaded machine, because a node waits only a second for the rest of a pipeline. So it
-// does not run beside the other tests of this package.
+// runs in a part of its own, with no other test beside it.
 func TestPlannedHandover(t *testing.T) {
 	transfers, stops, waits := 3, 1, []string{"0"}
 	if *fullFailover {

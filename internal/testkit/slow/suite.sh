@@ -53,9 +53,14 @@ suite_commands() {
 }
 
 suite_clients() {
-	(cd test/redisclients && TEST_SLOW=1 gotest -parallel 4 .) || result=1
+	(cd test/redisclients && TEST_SLOW=1 gotest -parallel 4 -skip TestPlannedHandover .) || result=1
 	TEST_SLOW=1 gotest ./test/languages || result=1
 	(cd bench && gotest ./...) || result=1
+}
+
+# suite_handover is a part of its own, so that it can have the machine to itself.
+suite_handover() {
+	(cd test/redisclients && TEST_SLOW=1 gotest -run TestPlannedHandover .) || result=1
 }
 
 # race runs tests with the race detector, which also turns on the deep checks of package raft.
