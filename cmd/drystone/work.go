@@ -12,13 +12,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/child"
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 func newWorkCommand(g *cli.Globals) *cobra.Command {
@@ -99,8 +99,8 @@ then pass --endpoints to "drystone ack".`,
 					r.allowLeftovers = allowsLeftovers(c)
 					r.env = commandEnvironment(c, g, cl)
 					r.log = func(l logLine) { l.print(c, g) }
-					if ready := systemd.TakeReadiness(); ready != nil {
-						o.OnReady = sync.OnceFunc(func() { reportReady(ready, r.log) })
+					if os.Getenv("NOTIFY_SOCKET") != "" {
+						o.OnReady = sync.OnceFunc(func() { reportReady(r.log) })
 						defer time.AfterFunc(readyTimeout, o.OnReady).Stop()
 					}
 					return cl.Work(ctx, stacks, r.run, o)
@@ -144,8 +144,11 @@ then pass --endpoints to "drystone ack".`,
 // during an outage.
 const readyTimeout = 3 * time.Second
 
-func reportReady(ready func() error, log func(logLine)) {
-	if err := ready(); err != nil {
+// reportReady notifies systemd that the worker has started. It also removes NOTIFY_SOCKET from the
+// environment, so that no job sends notifications as if it were the service. So it must have
+// returned before the first job starts.
+func reportReady(log func(logLine)) {
+	if _, err := daemon.SdNotify(true, daemon.SdNotifyReady); err != nil {
 		log(logLine{Message: fmt.Sprintf("warning: cannot notify systemd of the start, so it may stop "+
 			"this worker after its timeout: %s; let the worker write to NOTIFY_SOCKET, or give its unit "+
 			"Type=exec", words.Cause(err))})

@@ -11,9 +11,9 @@ var dialing = regexp.MustCompile(`^((net|tls)\.Dial\w*|` +
 	`http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm))$`)
 
 // mayDial matches the files that may use these names: the peer dialer, the HTTP clients, the public
-// client, the examples, and the tools for tests and benchmarks. systemd's socket is local.
+// client, the examples, and the tools for tests and benchmarks.
 var mayDial = regexp.MustCompile(
-	`^(internal/node/transport/dialer\.go|internal/command/systemd/notify\.go|` +
+	`^(internal/node/transport/dialer\.go|` +
 		`(bench|client|examples|test|` +
 		`internal/(node/httpclient|node/proxy|proof|testkit|command/bench))/.*)$`)
 

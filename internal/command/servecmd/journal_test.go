@@ -12,19 +12,27 @@ import (
 	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
-// newJournal returns a file that the environment names as the journal.
-func newJournal(t *testing.T) *os.File {
+// processStderr is descriptor 2. With -json, package testing changes os.Stderr to standard output.
+var processStderr = os.Stderr
+
+// setJournal makes the environment name a file as the journal.
+func setJournal(t *testing.T, file *os.File) {
 	t.Helper()
-	file, err := os.Create(filepath.Join(t.TempDir(), "journal"))
+	info, err := file.Stat()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stat := info.Sys().(*syscall.Stat_t)
+	t.Setenv("JOURNAL_STREAM", fmt.Sprintf("%d:%d", stat.Dev, stat.Ino))
+}
+
+func createFile(t *testing.T) *os.File {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
-	var stat syscall.Stat_t
-	if err := syscall.Stat(file.Name(), &stat); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("JOURNAL_STREAM", fmt.Sprintf("%d:%d", stat.Dev, stat.Ino))
 	return file
 }
 
@@ -38,12 +46,12 @@ func expectFileMatches(t *testing.T, file *os.File, pattern string) {
 
 func TestJournalPriorities(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
-		redirected := newJournal(t)
-		journal := newJournal(t)
-		for file, want := range map[*os.File]string{
-			journal:    `^<7>.*one.*\n<6>.*two.*\n<4>.*three.*peer.*\n<3>.*four.*\n$`,
-			redirected: `^([^<].*\n){4}$`,
+		for journal, want := range map[*os.File]string{
+			processStderr: `^<7>.*one.*\n<6>.*two.*\n<4>.*three.*peer.*\n<3>.*four.*\n$`,
+			createFile(t): `^([^<].*\n){4}$`, // standard error was redirected
 		} {
+			setJournal(t, journal)
+			file := createFile(t)
 			log, queue, err := newLogger(app, file, format, "debug")
 			if err != nil {
 				t.Fatal(err)
@@ -59,11 +67,12 @@ func TestJournalPriorities(t *testing.T) {
 }
 
 func TestJournalExitMessage(t *testing.T) {
-	journal := newJournal(t)
+	setJournal(t, processStderr)
+	file := createFile(t)
 	g := &cli.Globals{App: app}
 	root := cli.NewRoot(g)
 	root.AddCommand(New(g))
-	defer g.SetStreams(root, nil, io.Discard, journal)()
+	defer g.SetStreams(root, nil, io.Discard, file)()
 	g.Execute(root, []string{"serve", "--id=0"})
-	expectFileMatches(t, journal, `^(<3>.*\n){2,}$`)
+	expectFileMatches(t, file, `^(<3>.*\n){2,}$`)
 }

@@ -53,7 +53,7 @@ func newLogger(a *cli.App, w io.Writer, format, level string) (
 	default:
 		return nil, nil, cli.Usagef("--log-format %s: must be text or json", format)
 	}
-	if systemd.IsJournal(w) {
+	if systemd.StderrIsJournal() {
 		unprefixed := handler
 		handler = func(w io.Writer) slog.Handler { return systemd.NewHandler(w, unprefixed) }
 	}

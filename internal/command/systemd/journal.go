@@ -3,28 +3,16 @@ package systemd
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"syscall"
+
+	"github.com/coreos/go-systemd/v22/journal"
 )
 
-// IsJournal reports whether w is the stream that systemd has connected to the journal. It compares
-// the device and inode of w with JOURNAL_STREAM. That the variable is set is not enough, because a
-// child process whose output is redirected inherits it too.
-func IsJournal(w io.Writer) bool {
-	stream := os.Getenv("JOURNAL_STREAM")
-	file, ok := w.(*os.File)
-	if stream == "" || !ok {
-		return false
-	}
-	info, err := file.Stat()
-	if err != nil {
-		return false
-	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	return ok && stream == fmt.Sprintf("%d:%d", stat.Dev, stat.Ino)
+// StderrIsJournal reports whether systemd has connected standard error to the journal.
+func StderrIsJournal() bool {
+	isJournal, _ := journal.StderrIsJournalStream() // false after an error
+	return isJournal
 }
 
 // priorities maps each log level, from the highest to the lowest, to the prefix that gives a line
@@ -49,19 +37,20 @@ func priorityIndex(level slog.Level) int {
 	return len(priorities) - 1
 }
 
-// WithPriority returns a writer that prefixes each line with the syslog priority of level. The
+// withPriority returns a writer that prefixes each line with the syslog priority of level. The
 // journal removes the prefix from the text. Each write must consist of whole lines, and reaches w
 // as a single write.
-func WithPriority(w io.Writer, level slog.Level) io.Writer {
+func withPriority(w io.Writer, level slog.Level) io.Writer {
 	return prefixWriter{to: w, prefix: priorities[priorityIndex(level)].prefix}
 }
 
-// AtLevel returns WithPriority(w, level) if w is the journal, and otherwise w.
-func AtLevel(w io.Writer, level slog.Level) io.Writer {
-	if !IsJournal(w) {
-		return w
+// AtLevel returns withPriority(stderr, level) if standard error is the journal, and otherwise
+// stderr. stderr must write to the process's standard error.
+func AtLevel(stderr io.Writer, level slog.Level) io.Writer {
+	if !StderrIsJournal() {
+		return stderr
 	}
-	return WithPriority(w, level)
+	return withPriority(stderr, level)
 }
 
 type prefixWriter struct {
@@ -87,7 +76,7 @@ func (w prefixWriter) Write(p []byte) (int, error) {
 func NewHandler(w io.Writer, newHandler func(io.Writer) slog.Handler) slog.Handler {
 	var h handler
 	for i, p := range priorities {
-		h[i] = newHandler(WithPriority(w, p.level))
+		h[i] = newHandler(withPriority(w, p.level))
 	}
 	return h
 }

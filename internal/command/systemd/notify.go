@@ -6,10 +6,9 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"io"
-	"net"
-	"os"
 	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
 )
 
 const (
@@ -25,23 +24,10 @@ const (
 // service is ready. If ctx ends first, it returns without that report. It blocks while systemd is
 // busy, so call it in a goroutine of its own.
 func ReportStart(ctx context.Context, started <-chan struct{}) error {
-	path := os.Getenv("NOTIFY_SOCKET")
-	if path == "" {
-		return nil
-	}
-	return reportStart(ctx, started, func(message string) error { return notify(path, message) })
-}
-
-// TakeReadiness returns a function that notifies systemd that the service is ready, or nil outside
-// systemd. It removes NOTIFY_SOCKET from the environment, so that no child process sends
-// notifications as if it were the service.
-func TakeReadiness() func() error {
-	path := os.Getenv("NOTIFY_SOCKET")
-	if path == "" {
-		return nil
-	}
-	os.Unsetenv("NOTIFY_SOCKET")
-	return func() error { return notify(path, "READY=1") }
+	return reportStart(ctx, started, func(message string) error {
+		_, err := daemon.SdNotify(false, message)
+		return err
+	})
 }
 
 func reportStart(ctx context.Context, started <-chan struct{}, send func(string) error) error {
@@ -56,15 +42,4 @@ func reportStart(ctx context.Context, started <-chan struct{}, send func(string)
 		case <-time.After(extendInterval):
 		}
 	}
-}
-
-// notify sends one message. A path that begins with @ names an abstract socket.
-func notify(path, message string) error {
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	_, err = io.WriteString(conn, message)
-	return err
 }
