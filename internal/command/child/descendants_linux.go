@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -181,7 +182,8 @@ func (g *group) hasOnlyZombies() bool {
 		if err != nil || !slices.Contains(g.live, id) && !slices.Contains(g.live, -pid) {
 			continue
 		}
-		if s, _ := statOf(pid); !s.isZombie {
+		// The state is that of the main thread, which other threads can outlive.
+		if s, _ := readProc(pid, procfs.Proc.Stat); s.State != "Z" || s.NumThreads != 1 {
 			return false
 		}
 		zombies++
@@ -214,7 +216,17 @@ func isOwnProc() bool {
 	return self == strconv.Itoa(os.Getpid())
 }
 
-// processIDs returns the IDs of all processes. The caller holds reapMu.
+// readProc reads one of a process's files in /proc. It fails if the process is gone.
+func readProc[T any](pid int, read func(procfs.Proc) (T, error)) (content T, err error) {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return content, err
+	}
+	return read(p)
+}
+
+// processIDs returns the IDs of all processes. Unlike procfs.AllProcs, it needs no free descriptor.
+// The caller holds reapMu.
 func processIDs() (pids []int) {
 	if !isOwnProc() {
 		return nil
@@ -232,11 +244,11 @@ func processIDs() (pids []int) {
 // isDescendant reports whether process pid is a descendant of this process.
 func isDescendant(pid int) bool {
 	for pid > 1 {
-		s, _ := statOf(pid)
-		if s.parent == os.Getpid() {
+		s, _ := readProc(pid, procfs.Proc.Stat)
+		if s.PPID == os.Getpid() {
 			return true
 		}
-		pid = s.parent
+		pid = s.PPID
 	}
 	return false
 }

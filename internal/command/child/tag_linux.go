@@ -1,13 +1,11 @@
 package child
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"os"
-	"strconv"
-	"strings"
 	"sync"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -52,20 +50,12 @@ func setTag(tag uint64) error {
 func tagOf(pid int) uint64 {
 	var limit unix.Rlimit
 	if unix.Prlimit(pid, tagLimit, nil, &limit) == unix.EPERM {
-		limit.Cur = publicLimit(pid)
+		// Unlike prlimit(2), /proc shows the limits of a process with another user or group ID.
+		limits, _ := readProc(pid, procfs.Proc.Limits)
+		limit.Cur = limits.FileLocks
 	}
 	if limit.Cur < minTag || limit.Cur >= 2*minTag {
 		return 0
 	}
 	return limit.Cur
-}
-
-// publicLimit reads a process's soft limit on file locks from /proc, and returns 0 if it cannot.
-// Unlike prlimit(2), this works for a process with another user or group ID.
-func publicLimit(pid int) uint64 {
-	limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
-	_, row, _ := strings.Cut(string(limits), "Max file locks")
-	soft, _, _ := strings.Cut(strings.TrimSpace(row), " ")
-	n, _ := strconv.ParseUint(soft, 10, 64)
-	return n
 }

@@ -1,15 +1,12 @@
 package child
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -57,57 +54,35 @@ func (g *group) ownsUntagged(pid int) bool {
 		if tag := tagOf(pid); tag != 0 {
 			return tag == g.tag
 		}
-		s, exists := statOf(pid)
+		s, err := readProc(pid, procfs.Proc.Stat)
 		switch {
-		case !exists:
+		case err != nil:
 			return false
-		case slices.Contains(g.live, s.group):
+		case slices.Contains(g.live, s.PGRP):
 			return true
-		case s.parent == os.Getpid():
+		case s.PPID == os.Getpid():
 			return g.ownsOrphan(pid, s)
 		}
-		pid = s.parent
+		pid = s.PPID
 	}
 	return false
 }
 
 // ownsOrphan reports whether process pid belongs to the job. The process has no tag, and its parent
 // is this process.
-func (g *group) ownsOrphan(pid int, s processStat) bool {
-	if slices.Contains(inheritedGroups(), s.group) {
+func (g *group) ownsOrphan(pid int, s procfs.ProcStat) bool {
+	if slices.Contains(inheritedGroups(), s.PGRP) {
 		return false
 	}
-	environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-	if g.mark != "" && slices.Contains(strings.Split(string(environment), "\x00"), g.mark) {
+	environment, _ := readProc(pid, procfs.Proc.Environ)
+	if g.mark != "" && slices.Contains(environment, g.mark) {
 		return true
 	}
 	for other, start := range jobStarts {
-		if other != g && start <= s.start {
+		if other != g && start <= s.Starttime {
 			return false
 		}
 	}
 	start, isRunning := jobStarts[g]
-	return isRunning && start <= s.start
-}
-
-// processStat has the fields of /proc/PID/stat that identify a process's job, and its state.
-type processStat struct {
-	parent, group int
-	start         uint64 // the start time, in ticks since boot
-	isZombie      bool   // all threads have exited, but the parent has not reaped the process
-}
-
-func statOf(pid int) (s processStat, exists bool) {
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // PID (NAME) STATE PARENT GROUP …
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	const state, parent, group, threads, start = 0, 1, 2, 17, 19
-	if len(fields) <= start {
-		return s, false
-	}
-	s.parent, _ = strconv.Atoi(string(fields[parent]))
-	s.group, _ = strconv.Atoi(string(fields[group]))
-	s.start, _ = strconv.ParseUint(string(fields[start]), 10, 64)
-	// The state is that of the main thread, which other threads can outlive.
-	s.isZombie = string(fields[state]) == "Z" && string(fields[threads]) == "1"
-	return s, true
+	return isRunning && start <= s.Starttime
 }

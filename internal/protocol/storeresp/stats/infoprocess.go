@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // The fields of INFO that describe the process.
@@ -34,12 +36,12 @@ func cpuLines(*Info) []any {
 
 // residentBytes returns the process's resident memory, or 0 on a system without /proc.
 func residentBytes() uint64 {
-	var size, pages uint64
-	text, _ := os.ReadFile("/proc/self/statm")
-	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
+	self, err := procfs.Self()
+	if err != nil {
 		return 0
 	}
-	return pages * uint64(os.Getpagesize())
+	sizes, _ := self.Statm() // zero after an error
+	return sizes.ResidentBytes()
 }
 
 // sizeIfKnown returns two lines for a size, one in bytes and one human-readable. It returns nil if
