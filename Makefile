@@ -8,6 +8,8 @@ TEST_TIMEOUT ?= 60m
 DIST_ARCH = $(if $(filter command,$(origin ARCH)),$(ARCH),amd64,arm64)
 DIST_VERSION = $(if $(filter command,$(origin VERSION)),$(VERSION))
 EXAMPLES = $(dir $(wildcard examples/*/go.mod))
+# The pattern ./... leaves out the slow packages that go.mod ignores.
+ALL_PACKAGES := ./... $(shell grep -o '\./test/.*' go.mod)
 STATICCHECK = $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # A target whose comment has a single # is rarely needed, and is not listed.
@@ -45,7 +47,7 @@ reproducible: # check that a second `make dist`, elsewhere and with an empty bui
 
 quick: ## format, vet and the short tests
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
-	$(GO) vet ./...
+	$(GO) vet $(ALL_PACKAGES)
 	$(GO) test -short ./...
 
 # The compiler and the linters spend less time on garbage collection.
@@ -59,7 +61,8 @@ lint: lint-docs # check without the project's rules that make test runs too
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run: make fix"; exit 1; }
 	$(GO) mod verify
 	for module in . bench test/browser test/outbox test/redisclients tools $(EXAMPLES) $(if $(TEST_NIGHTLY),bench/dragonboat bench/river); do \
-	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags lint ./... && $(STATICCHECK) -tags lint ./...) || exit 1; \
+	  if [ $$module = . ]; then packages='$(ALL_PACKAGES)'; else packages=./...; fi; \
+	  (cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags lint $$packages && $(STATICCHECK) -tags lint $$packages) || exit 1; \
 	done
 	$(GO) vet -tags invariants ./raft
 
@@ -77,7 +80,7 @@ golden: ## rewrite the golden scripts; commit only what you can explain
 
 # Without tables for debuggers the tests, and the programs that they build, are linked in half the time.
 test test-slow stress race browser pictures: export GOFLAGS += -ldflags=-w
-SUITE = GO='$(GO)' sh internal/testkit/slow/suite.sh
+SUITE = GO='$(GO)' ALL_PACKAGES='$(ALL_PACKAGES)' sh internal/testkit/slow/suite.sh
 
 test: ## go test ./..., with the slowest tests and those that were left out
 	@$(SUITE) unit
@@ -99,7 +102,7 @@ weekly: ## the weekly parts of .ci/run, such as the mutants and the model checke
 	.ci/run weekly
 
 portable: ## vet for macOS, build client and raft for Windows, and test the memory of 32 bits
-	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
+	GOOS=darwin GOARCH=arm64 $(GO) vet $(ALL_PACKAGES)
 	GOOS=windows GOARCH=amd64 $(GO) build ./client ./raft
 	GOARCH=386 $(GO) test -count=1 ./internal/node/memory
 
@@ -113,7 +116,7 @@ newest-go: old-json ## go test ./... and the framework's tests with the newest G
 	@export GOTOOLCHAIN=$(NEWEST_GO) && $(GO) version && $(SUITE) unit framework
 
 vulnerabilities: ## govulncheck, which needs the internet
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(ALL_PACKAGES)
 
 .PHONY: weekly portable old-json newest-go vulnerabilities new-seeds client-seeds
 
@@ -228,7 +231,7 @@ mutants: ## plant bugs, and show which test finds each; MUTANTS='-only A1,B1'
 	$(GO) run ./test/mutants -write $(MUTANTS)
 
 fuzz: ## every decoder, FUZZTIME=10s each; ONLY=./raft
-	@GO='$(GO)' sh internal/testkit/slow/fuzz.sh $(FUZZTIME) $(ONLY)
+	@GO='$(GO)' sh internal/testkit/slow/fuzz.sh $(FUZZTIME) $(or $(ONLY),$(ALL_PACKAGES))
 
 include bench/Makefile
 

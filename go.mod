@@ -5,6 +5,24 @@ go 1.27.0
 // A dependency of ESLint includes Go files.
 ignore ./clients/node/node_modules
 
+// All tests of these packages are slow, so `go test ./...` does not compile and link them. They run
+// when a command names their directory. The Makefile reads this list.
+ignore (
+	./test/crossarch
+	./test/deploy
+	./test/docs
+	./test/e2e/faults
+	./test/e2e/limits
+	./test/e2e/operations
+	./test/e2e/upgrade
+	./test/framework
+	./test/hosts
+	./test/kubernetes
+	./test/languages
+	./test/mutants
+	./test/network
+)
+
 require (
 	github.com/BurntSushi/toml v1.6.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

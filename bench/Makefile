@@ -24,7 +24,7 @@ quota: ## the workers of five libraries start at the quota and drain their queue
 	cd test/redisclients && TEST_COMPLETE=1 $(GO) test -v -run '^TestWorkersStartAtTheQuota$$/$(ONLY)' -quota.libraries
 
 bench: ## benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+	$(GO) test -run '^$$' -bench . -benchmem $(ALL_PACKAGES)
 
 prices: ## time for each step and heap for each counted byte of every Redis command's worst inputs; PRICES='-worst.rows ^z'
 	$(GO) test ./internal/store/redis/scripting -run '^$$' -bench WorstInputs -benchtime 1x $(PRICES)

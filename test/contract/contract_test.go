@@ -1,6 +1,9 @@
 // Package contract holds a cluster of three real nodes against what users are promised. The tables
 // under testdata say what is sent, and what comes back: calls.txt over HTTP, and commands.txt on
 // the command line. In CI, each line is done three times, each time by another node.
+//
+// The package also has the sample of faults that `go test ./...` injects into real processes. It is
+// the only package that builds the program for that command: the others are below test/e2e.
 package contract
 
 import (
@@ -12,13 +15,15 @@ import (
 
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
+	"github.com/drystone-store/drystone/test/e2e"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
+func TestMain(m *testing.M) { e2e.Main(m) }
 
 const nodes = 3
 
 func TestContract(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: nodes})
 	t.Run("calls", func(t *testing.T) { everywhere(t, c, "calls.txt", "123", call) })
 	t.Run("commands", func(t *testing.T) { everywhere(t, c, "commands.txt", "abc", command) })
@@ -27,6 +32,7 @@ func TestContract(t *testing.T) {
 
 // TestContractThroughNetHTTP sends the same calls in a form that the nodes' own parser declines.
 func TestContractThroughNetHTTP(t *testing.T) {
+	t.Parallel()
 	everywhere(t, proc.Start(t, proc.Options{Nodes: nodes}), "calls.txt", "2", callAndClose)
 }
 

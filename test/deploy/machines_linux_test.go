@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	status := proc.Main(slow.Package(m))
+	status := proc.Main(m)
 	os.RemoveAll(shared.dir)
 	os.Exit(status)
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 const root = "../.."
 

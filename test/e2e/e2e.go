@@ -1,9 +1,10 @@
 // Package e2e has the shared support for tests that run real processes over loopback. The tests are
 // in four packages below it, which run side by side: upgrade, limits, operations and faults.
 //
-// All four accept the flags -engine and -quiet. In this directory:
+// All four accept the flags -engine and -quiet, as does package contract, which has the few such
+// tests that `go test ./...` runs. In this directory:
 //
-//	TEST_SLOW=1 go test ./... -timeout 1h -args -engine etcd
+//	TEST_SLOW=1 go test ./*/ -timeout 1h -args -engine etcd
 package e2e
 
 import (
@@ -23,8 +24,8 @@ var (
 	Quiet = flag.Bool("quiet", false, "the machine is idle: use the default timeouts")
 )
 
-// Main implements TestMain for each of the four test packages. It applies the common flags, runs
-// the tests, and exits.
+// Main implements TestMain for each of the test packages. It applies the common flags, runs the
+// tests, and exits.
 func Main(m *testing.M) {
 	flag.Parse()
 	if *engine != "" {
@@ -35,7 +36,7 @@ func Main(m *testing.M) {
 		os.Setenv(proc.ElectionVariable, proc.DefaultElection)
 	}
 	slow.Overlap()
-	os.Exit(proc.Main(slow.Package(m)))
+	os.Exit(proc.Main(m))
 }
 
 // ShortLogFlags make a node take snapshots and compact its log early.

@@ -165,3 +165,13 @@ func SendAdmin(method, url, body string) (int, string) {
 	code, text, _ := SendWith(LongTimeoutClient, req)
 	return code, text
 }
+
+// SeedCall sends one of the six original calls: POST with a plain body, and an answer of one line.
+func SeedCall(t *testing.T, url, call, body string, wantCode int, want string) http.Header {
+	t.Helper()
+	code, got, h := Post(url+call, "", body)
+	if code != wantCode || (want != "*" && got != want) {
+		t.Errorf("%s %s: %d %q, want %d %q", call, body, code, got, wantCode, want)
+	}
+	return h
+}

@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
 // Load is a set of clients that push unique values to one stack. Each push has its own idempotency
@@ -108,4 +112,42 @@ func (l *Load) Verify(t *testing.T, url string) {
 	if len(count) > l.Clients*l.PushesPerClient || len(count) < acked {
 		t.Errorf("the stack holds %d values, %d were acknowledged", len(count), acked)
 	}
+}
+
+// Churn pushes and pops until the nodes no longer have the entries that an absent node needs, and
+// have taken at least so many snapshots. The state stays small, since every value is popped again.
+func Churn(t *testing.T, leader *proc.Node, last uint64, snapshots int) {
+	t.Helper()
+	var wait sync.WaitGroup
+	defer wait.Wait()
+	stop := make(chan struct{})
+	defer close(stop)
+	for c := range 4 {
+		wait.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-stop:
+					return
+				default:
+				}
+				call, body := "push", strings.Repeat("x", 100)
+				if i%2 == 1 {
+					call, body = "pop", ""
+				}
+				url := fmt.Sprintf("%s/v1/stacks/churn-%d/%s", leader.URL(), c, call)
+				if status, body, _ := Post(url, "", body); status != http.StatusOK {
+					t.Errorf("%s: %d %s", url, status, body)
+					return
+				}
+			}
+		})
+	}
+	taken, at := 0, uint64(0)
+	leader.WaitStatus("a log that has forgotten", func(s api.Status) bool {
+		if s.SnapshotIndex != at {
+			at = s.SnapshotIndex
+			taken++
+		}
+		return taken >= snapshots && s.FirstIndex > last+1
+	})
 }

@@ -22,7 +22,7 @@ import (
 
 // TestMain makes this binary the program of an application when it is called by its name.
 func TestMain(m *testing.M) {
-	testscript.Main(overlapping{slow.Package(m)}, map[string]func(){
+	testscript.Main(overlapping{m}, map[string]func(){
 		"jobs":            func() { program().Main() },
 		"killed-in-batch": killInBatch,
 		"fills-heap":      fillHeap,
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 }
 
 // overlapping calls slow.Overlap only if the binary runs tests, because a program has other flags.
-type overlapping struct{ tests slow.Runner }
+type overlapping struct{ tests *testing.M }
 
 func (o overlapping) Run() int {
 	slow.Overlap()

@@ -21,10 +21,6 @@ const root = "../.."
 // waitTimeout ends a wait for a condition. It is long enough for a boot on a busy machine.
 const waitTimeout = 5 * time.Minute
 
-func TestMain(m *testing.M) { slow.Package(m).Run() }
-
-func TestSample(t *testing.T) { slow.Sample(t) }
-
 // needs leaves the test out unless `make test-hosts` runs it as root, and the programs exist. Every
 // test calls it first.
 func needs(t *testing.T, programs ...string) {

@@ -34,14 +34,12 @@ func TestMain(m *testing.M) {
 		return
 	}
 	slow.Overlap()
-	status := proc.Main(slow.Package(m))
+	status := proc.Main(m)
 	if err := removeNodePackage(); err != nil {
 		log.Print(err)
 	}
 	os.Exit(status)
 }
-
-func TestSample(t *testing.T) { slow.Sample(t) }
 
 func must(t *testing.T, err error) {
 	t.Helper()

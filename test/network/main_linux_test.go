@@ -1,8 +1,3 @@
-// Package network runs clusters on links that the kernel shapes, and prints what it measures. Its
-// tests need Linux, root and iproute2, and run only in `make test-network`.
-//
-// Each node has a network namespace of its own. The nodes have the default election timeout, so
-// run nothing else on the machine meanwhile.
 package network
 
 import (
@@ -22,9 +17,7 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-func TestMain(m *testing.M) { os.Exit(proc.Main(slow.Package(m))) }
-
-func TestSample(t *testing.T) { slow.Sample(t) }
+func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 const (
 	peerPort = "12379"

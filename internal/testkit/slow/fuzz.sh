@@ -1,10 +1,10 @@
 #!/bin/sh
 # Runs each fuzz test of the module for a time, such as 10s. It goes on after a failure, and prints
 # the failing input, so that the log of a job is enough to repeat it. The Makefile calls it from the
-# root of the repository. Further arguments are the directories of packages; the default is all.
+# root of the repository. Further arguments are packages, as for `go list`.
 set -u
 GO=${GO:-go}
-duration=${1:?usage: fuzz.sh DURATION [DIRECTORY...]}
+duration=${1:?usage: fuzz.sh DURATION PACKAGE...}
 shift
 temp=$(mktemp -d) || exit 1
 trap 'rm -rf "$temp"' EXIT
@@ -24,7 +24,7 @@ fuzz() {
 	return 1
 }
 
-[ $# -gt 0 ] || set -- $($GO list -f '{{.ImportPath}}' ./... | sed "s|^$($GO list -m)|.|")
+set -- $($GO list "$@" | sed "s|^$($GO list -m)|.|")
 count=0
 failed=
 for dir in "$@"; do

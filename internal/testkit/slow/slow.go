@@ -3,8 +3,11 @@
 // `go test ./...` passes with Go alone. The tests of a slow package, which calls [Package], run
 // only if they are asked for, by TEST_SLOW or by the flag -run:
 //
-//	TEST_SLOW=1 go test ./test/e2e/faults
-//	go test ./test/e2e/faults -run TestChaos
+//	TEST_SLOW=1 go test ./cmd/drystone
+//	go test ./cmd/drystone -run TestDev
+//
+// A package below test/ that has only slow tests does not call Package. Instead, go.mod ignores it,
+// so that `go test ./...` does not even compile it. Its tests run when a command names it.
 //
 // The flag -short also leaves out the tests that call [Long]. The tests that call [Nightly] also
 // need TEST_NIGHTLY=1, which `make nightly` sets.

@@ -2,7 +2,7 @@
 # Runs the parts of the test suite that its arguments name, one after another. Each package gets a
 # line with its time, and with the CPU time of its tests and their processes. It then prints the ten
 # slowest tests, and what was left out and why. The Makefile calls it from the root of the repository.
-# It installs nothing.
+# It installs nothing. ALL_PACKAGES has ./... and the slow packages that this pattern leaves out.
 #
 # CONTRIBUTING.md explains the variables TEST_*.
 set -u
@@ -38,10 +38,10 @@ suite_simulator() {
 		./internal/core/etcdraft || result=1
 }
 
-suite_e2e() { TEST_SLOW=1 gotest -p 2 ./test/e2e/... || result=1; }
+suite_e2e() { TEST_SLOW=1 gotest -p 2 ./test/e2e/*/ || result=1; }
 
 suite_framework() {
-	TEST_SLOW=1 gotest ./drystonetest ./test/framework || result=1
+	TEST_SLOW=1 gotest ./drystonetest ./test/framework ./internal/proof/loopcheck || result=1
 	for module in examples/*/go.mod test/outbox/go.mod; do
 		(cd "${module%/go.mod}" && gotest ./...) || result=1
 	done
@@ -94,7 +94,7 @@ suite_raceall() {
 	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica|search)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
 	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|languages|mutants|tidy)"
-	race $($GO list ./... | grep -vE "^$($GO list -m)/($without)\$")
+	race $($GO list $ALL_PACKAGES | grep -vE "^$($GO list -m)/($without)\$")
 }
 
 suite_browser() {
@@ -129,7 +129,8 @@ suite_stress() {
 suite_stressall() {
 	keep_busy
 	for module in . test/redisclients test/browser; do
-		packages=$($GO list -C $module -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
+		if [ $module = . ]; then all=$ALL_PACKAGES; else all=./...; fi
+		packages=$($GO list -C $module -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' $all |
 			grep -E ' .*(testkit/(localcluster|pipenet|proc)|protocol/server|drystone/drystonetest)\b' |
 			cut -d ' ' -f 1 | grep -vE '/test/(hosts|kubernetes|network)$')
 		(cd $module && TEST_SLOW=1 gotest -p 3 -count="$TIMES" -timeout "${TEST_TIMEOUT:-0}" $packages) || result=1

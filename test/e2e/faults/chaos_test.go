@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/test/e2e"
 )
@@ -15,7 +14,6 @@ import (
 var (
 	chaosRuns  = flag.Int("chaos.runs", 1, "runs of each TestChaos")
 	chaosKills = flag.Int("chaos.kills", 4, "SIGKILLs of the leader in one run of TestChaos, at least")
-	powerCuts  = flag.Int("power.cuts", 3, "times TestAllKilled kills all nodes together")
 )
 
 // TestChaosKillLeader: eight clients push keyed values through random nodes while the leader is
@@ -106,29 +104,4 @@ func waitAcks(l *e2e.Load, n int64, finished chan struct{}) bool {
 	default:
 		return true
 	}
-}
-
-// TestAllKilled: all nodes are killed at the same time under load. Every acknowledged push is there
-// after they have restarted.
-func TestAllKilled(t *testing.T) {
-	t.Parallel()
-	c := proc.Start(t, proc.Options{Nodes: 3})
-	l := &e2e.Load{Stack: "cut", URLs: c.URLs(), PushesPerClient: 1 << 30, Clients: 4}
-	l.Start(t)
-	for cut := range *powerCuts {
-		acks := l.Acks.Load() + 100 + int64(cut%7)*13
-		poll.Eventually(t, "more acknowledged writes", func() bool { return l.Acks.Load() >= acks })
-		for _, n := range c.Nodes {
-			n.Kill()
-		}
-		for _, n := range c.Nodes {
-			n.Start()
-		}
-		c.WaitReady()
-	}
-	l.Stopping.Store(true)
-	l.Running.Wait()
-	e2e.WaitEqual(t, c.URLs())
-	l.Verify(t, c.URLs()[0])
-	t.Logf("%d cuts, %d acknowledged", *powerCuts, l.Acks.Load())
 }

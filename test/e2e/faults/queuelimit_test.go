@@ -119,7 +119,7 @@ func TestQueueLimitUnderLeaderKill(t *testing.T) {
 	killed := cluster.WaitLeader()
 	killed.Kill()
 	leader := cluster.WaitLeader()
-	churn(t, leader, e2e.NodeStatus(t, leader).LastIndex, 1)
+	e2e.Churn(t, leader, e2e.NodeStatus(t, leader).LastIndex, 1)
 	killed.Start()
 	killed.WaitReady()
 	startOnEachHost(holdMails)

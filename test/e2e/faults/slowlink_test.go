@@ -25,7 +25,7 @@ func TestSlowLink(t *testing.T) {
 	state := int64(*slowLinkKB) << 10
 	e2e.Fill(t, leader.URL(), "state", int(state), 16<<10)
 	for e2e.SnapshotBytes(leader) < state {
-		churn(t, leader, left.LastIndex, 2)
+		e2e.Churn(t, leader, left.LastIndex, 2)
 	}
 	// The node moves to a new port. At its old one, the leader could find it without the slow link.
 	peer := proc.Loopback(proc.FreePorts(t, 1)[0])

@@ -17,59 +17,6 @@ import (
 	"github.com/drystone-store/drystone/test/e2e"
 )
 
-// seedCall sends one of the six original calls: POST with a plain body, and an answer of one line.
-func seedCall(t *testing.T, url, call, body string, wantCode int, want string) http.Header {
-	t.Helper()
-	code, got, h := e2e.Post(url+call, "", body)
-	if code != wantCode || (want != "*" && got != want) {
-		t.Errorf("%s %s: %d %q, want %d %q", call, body, code, got, wantCode, want)
-	}
-	return h
-}
-
-// TestSeedCalls sends the six original calls to each of five nodes. Each sees what the others did.
-func TestSeedCalls(t *testing.T) {
-	t.Parallel()
-	c := proc.Start(t, proc.Options{Nodes: 5})
-	urls := c.URLs()
-	at := func(i int) string { return urls[i%len(urls)] }
-	seedCall(t, at(0), "/sId", "1", 404, "*")
-	seedCall(t, at(1), "/sPush", "1,10", 404, "*")
-	seedCall(t, at(2), "/sCreate", "1", 200, "1\n")
-	seedCall(t, at(3), "/sId", "1", 200, "1\n")
-	seedCall(t, at(4), "/sSize", "1", 200, "0\n")
-	if h := seedCall(t, at(0), "/sPop", "1", 204, ""); h.Get("Drystone-Empty") != "true" {
-		t.Errorf("pop of an empty stack: Drystone-Empty is %q", h.Get("Drystone-Empty"))
-	}
-	if h := seedCall(t, at(0), "/sTop", "1", 204, ""); h.Get("Drystone-Empty") != "true" {
-		t.Errorf("top of an empty stack: Drystone-Empty is %q", h.Get("Drystone-Empty"))
-	}
-	seedCall(t, at(1), "/sPush", "1,10", 200, "1\n")
-	seedCall(t, at(2), "/sPush", "1,20", 200, "2\n")
-	seedCall(t, at(3), "/sTop", "1", 200, "20\n")
-	// Creating a stack that exists does not erase it.
-	seedCall(t, at(4), "/sCreate", "1", 200, "1\n")
-	seedCall(t, at(0), "/sSize", "1", 200, "2\n")
-	// The value reaches the client.
-	seedCall(t, at(1), "/sPop", "1", 200, "20\n")
-	// The new routes use the same stacks.
-	if code, body, _ := e2e.Get(at(2) + "/v1/stacks/1"); code != 200 || !strings.Contains(body, `"size":1`) {
-		t.Errorf("GET /v1/stacks/1: %d %s", code, body)
-	}
-	// These bodies crashed the original.
-	for _, bad := range []string{"", "1", ",", "1,", ",10"} {
-		seedCall(t, at(3), "/sPush", bad, 400, "*")
-	}
-	for _, url := range urls {
-		if s, ok := e2e.StatusOf(url); !ok || s.LeaderID == 0 {
-			t.Errorf("%s does not serve any more", url)
-		}
-	}
-	if code, _, h := e2e.Get(at(4) + "/sPop"); code != 405 || h.Get("Allow") == "" {
-		t.Errorf("GET /sPop: %d, Allow %q", code, h.Get("Allow"))
-	}
-}
-
 // TestManyPushes checks that no update is lost, with one client or with eight, and that there is no
 // limit of 100 items.
 func TestManyPushes(t *testing.T) {
@@ -191,7 +138,7 @@ func TestEmpty(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, proc.Options{Nodes: 1})
 	url := c.URLs()[0]
-	seedCall(t, url, "/sCreate", "e", 200, "e\n")
+	e2e.SeedCall(t, url, "/sCreate", "e", 200, "e\n")
 	code, body, _ := e2e.Post(url+"/v1/stacks/e/pop", "", "")
 	if code != 200 || !strings.Contains(body, `"values":[],"empty":true,"size":0`) {
 		t.Errorf("pop of an empty stack: %d %s", code, body)
@@ -219,8 +166,8 @@ func TestSeedCommandLines(t *testing.T) {
 	url := ports.in([]string{"http://127.0.0.1:12380"})[0]
 	one := start(t, work, line...)
 	waitServes(t, url)
-	seedCall(t, url, "/sCreate", "1", 200, "1\n")
-	seedCall(t, url, "/sPush", "1,10", 200, "1\n")
+	e2e.SeedCall(t, url, "/sCreate", "1", 200, "1\n")
+	e2e.SeedCall(t, url, "/sPush", "1,10", 200, "1\n")
 	kill(t, one)
 	if _, err := os.Stat(filepath.Join(work, "drystone-1")); err != nil {
 		t.Errorf("the data directory: %v", err)
@@ -228,7 +175,7 @@ func TestSeedCommandLines(t *testing.T) {
 	// After a restart it has everything that it acknowledged.
 	one = start(t, work, line...)
 	waitServes(t, url)
-	seedCall(t, url, "/sTop", "1", 200, "10\n")
+	e2e.SeedCall(t, url, "/sTop", "1", 200, "10\n")
 	kill(t, one)
 
 	var urls []string
@@ -242,8 +189,8 @@ func TestSeedCommandLines(t *testing.T) {
 	for _, url := range urls {
 		waitServes(t, url)
 	}
-	seedCall(t, urls[0], "/sCreate", "1", 200, "1\n")
-	seedCall(t, urls[1], "/sPush", "1,10", 200, "1\n")
+	e2e.SeedCall(t, urls[0], "/sCreate", "1", 200, "1\n")
+	e2e.SeedCall(t, urls[1], "/sPush", "1,10", 200, "1\n")
 	// A node is killed, the others go on, and after its restart it gets what it missed.
 	first := lines[0]
 	kill(t, running[first[0]])
@@ -255,7 +202,7 @@ func TestSeedCommandLines(t *testing.T) {
 	}
 	start(t, work, first[1:]...)
 	waitServes(t, urls[0])
-	seedCall(t, urls[0], "/sPop", "1", 200, "20\n")
+	e2e.SeedCall(t, urls[0], "/sPop", "1", 200, "20\n")
 	e2e.WaitEqual(t, urls)
 }
 

@@ -1,9 +1,0 @@
-package operations
-
-import (
-	"testing"
-
-	"github.com/drystone-store/drystone/internal/testkit/slow"
-)
-
-func TestSample(t *testing.T) { slow.Sample(t) }
