@@ -58,8 +58,8 @@ func readNulTerminated(g *cli.Globals, c *cobra.Command) ([][]byte, error) {
 	return values, nil
 }
 
-// readTextLines splits standard input at LF, CRLF or CR, and skips blank lines. It accepts UTF-16
-// and a byte-order mark.
+// readTextLines splits standard input at LF, CRLF or CR, and skips blank lines. It accepts a
+// byte-order mark, and UTF-16 with such a mark.
 func readTextLines(g *cli.Globals, c *cobra.Command) (lines [][]byte, err error) {
 	text, err := g.Text(c, "-")
 	if !bytes.Contains(text, []byte("\n")) {

@@ -112,7 +112,7 @@ func TestTextsAsSaved(t *testing.T) {
 		func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\r\n\r\n") },
 		func(s string) string { return strings.ReplaceAll(s, "\n", "\r \t\r") },
 		func(s string) string { return in16(binary.LittleEndian, "\ufeff"+s) },
-		func(s string) string { return in16(binary.BigEndian, s) },
+		func(s string) string { return in16(binary.BigEndian, "\ufeff"+s) },
 	} {
 		run("push jobs --lines", saved("one\nzwölf\n"), "2\n")
 		run("txn -", saved(`{"then":[{"do":"pop","stack":"jobs","count":9}]}`+"\n"), "zwölf\none\n")
@@ -120,6 +120,9 @@ func TestTextsAsSaved(t *testing.T) {
 	run("push jobs --lines", "\r\n\n", "drystone: standard input is empty")
 	run("push jobs --lines", "a\x00\x00\x00", "drystone: standard input: unsupported encoding "+
 		"UTF-32LE")
+	run("push jobs --lines", "a\x00b\x00", "drystone: standard input: unsupported encoding "+
+		"UTF-16LE without a byte-order mark")
+	run("push jobs --lines", "\xff\xfea\x00b", "drystone: standard input is not valid UTF-16LE")
 	run("txn -", "", "drystone: the transaction is empty")
 	run("txn -", "{", "drystone: the transaction is not valid JSON: unexpected end")
 }

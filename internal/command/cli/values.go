@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -111,16 +113,20 @@ func (g *Globals) Request(c *cobra.Command, arg string) ([]byte, error) {
 	return g.readStdin(c, gateway.JSON)
 }
 
-// Text is like Request for an argument that is text rather than raw bytes. It converts UTF-16 to
-// UTF-8, and removes a byte-order mark.
+// Text is like Request for an argument that is text rather than raw bytes. It removes a
+// byte-order mark, and converts UTF-16 with such a mark to UTF-8.
 func (g *Globals) Text(c *cobra.Command, arg string) ([]byte, error) {
 	raw, err := g.Request(c, arg)
 	if err != nil {
 		return nil, err
 	}
-	text, err := words.ToUTF8(raw)
+	text, err := charset.ToUTF8(raw)
 	if err != nil {
 		return nil, Usagef("standard input: %v", err)
+	}
+	if encoding := charset.EncodingOf(raw); encoding != "" && !utf8.Valid(text) {
+		return nil, Usagef("standard input is not valid %s: it is cut short, or has half of a "+
+			"surrogate pair", encoding)
 	}
 	return text, nil
 }

@@ -138,7 +138,7 @@ func TestConfigFileEncodings(t *testing.T) {
 	}
 	for what, saved := range map[string]string{
 		"as it is": text, "lines of Windows": windows, "a mark": byteOrderMark + windows,
-		"UTF-16": wide(byteOrderMark+windows, 0), "UTF-16 without a mark": wide(text, 0),
+		"UTF-16":   wide(byteOrderMark+windows, 0),
 		"UTF-16BE": wide(byteOrderMark+text, 1), "empty lines": "\n\n" + text + "\n \n",
 	} {
 		f, err := given(saved)
@@ -149,6 +149,7 @@ func TestConfigFileEncodings(t *testing.T) {
 	for saved, want := range map[string]string{
 		strings.ReplaceAll(text, "é", "\xe9"): "line 3 is not valid UTF-8 (it may be Latin-1)",
 		"i\x00\x00\x00":                       "unsupported encoding UTF-32LE: save it as UTF-8",
+		wide(text, 0):                         "UTF-16LE without a byte-order mark: save it as UTF-8",
 	} {
 		if _, err := given(saved); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", saved, err, want)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
 )
@@ -45,7 +46,7 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", errors.New(words.File(err))
 	}
-	if raw, err = words.ToUTF8(raw); err != nil {
+	if raw, err = charset.ToUTF8(raw); err != nil {
 		return "", err
 	}
 	if !utf8.Valid(raw) {

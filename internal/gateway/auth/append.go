@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"unicode/utf16"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/input"
-	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // AddToken creates a token for grant, which must be valid, appends its line to the tokens file at
@@ -63,14 +63,14 @@ func writeDurably(f syncedWriter, data []byte) error {
 // continuation returns the bytes to append to content, a valid tokens file, to add line to it. The
 // bytes are in the file's encoding.
 func continuation(content []byte, line string) (added []byte) {
-	switch text, _ := words.ToUTF8(content); {
+	switch text, _ := charset.ToUTF8(content); {
 	case len(text) == 0:
 		line = FileHeader + line
 	case !bytes.HasSuffix(text, []byte("\n")):
 		line = "\n" + line
 	}
 	var order binary.AppendByteOrder
-	switch words.EncodingOf(content) {
+	switch charset.EncodingOf(content) {
 	case "UTF-16LE":
 		order = binary.LittleEndian
 	case "UTF-16BE":

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
@@ -136,7 +137,7 @@ func ParseTokens(content []byte) (Tokens, error) {
 // splitLines returns the lines of a tokens file in UTF-8. The last line is empty if the file ends
 // with a line break.
 func splitLines(content []byte) (iter.Seq[string], error) {
-	content, err := words.ToUTF8(content)
+	content, err := charset.ToUTF8(content)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,8 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 			continue
 		}
 		text := strings.Join(fields, " ")
-		file.unfinished = text // until another line follows
+		// The line counts as unfinished until another follows. It may end within a character.
+		file.unfinished = strings.ToValidUTF8(text, "")
 		for _, digits := range hashDigits.FindAllString(text, -1) {
 			// If a separator is missing, further digits precede or follow the hash.
 			for _, candidate := range []string{digits[:64], digits[len(digits)-64:]} {

@@ -82,6 +82,12 @@ func TestTokensFileChanges(t *testing.T) {
 		"typo, UTF-16": {
 			[]step{{"\xff\xfe" + strings.Join(strings.Split(a+typo, ""), "\x00") + "\x00", due}},
 			[]string{a}, invalid},
+		"half of a surrogate pair": {
+			[]step{{"\xff\xfe\x01\xd8" + strings.Join(strings.Split("\n"+a, ""), "\x00") + "\x00", due}},
+			[]string{a}, invalid},
+		"cut within a character": {
+			[]step{{"\xff\xfe" + strings.Join(strings.Split(a+b[:20], ""), "\x00"), 9 * second}},
+			nil, invalid},
 		"typo, line by line": {
 			[]step{{typo + a, 3 * second}, {typo + a + b, 9 * second}}, nil, invalid},
 		"typo after a revocation": {

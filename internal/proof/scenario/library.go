@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/input"
-	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 //go:embed library/*.txt
@@ -49,7 +49,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := words.ToUTF8(raw)
+	text, err := charset.ToUTF8(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

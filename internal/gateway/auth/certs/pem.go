@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
@@ -17,7 +18,7 @@ import (
 // parseBlocks returns the PEM blocks of a file, which may be UTF-16, indented, or joined from
 // files without a final newline. Like the other parsers here, it uses path only in errors.
 func parseBlocks(path string, content []byte) (blocks []*pem.Block, err error) {
-	if content, err = words.ToUTF8(content); err != nil {
+	if content, err = charset.ToUTF8(content); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	const begin = "-----BEGIN "

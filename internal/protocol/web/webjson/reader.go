@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
@@ -33,7 +34,7 @@ var byteOrderMark = []byte("\ufeff")
 
 // ReadObject reads a whole body as one object with the given fields.
 func ReadObject(body []byte, fields ...Field) *gateway.Error {
-	if e := words.EncodingOf(body); e != "" {
+	if e := charset.EncodingOf(body); e != "" {
 		return gateway.Errorf(gateway.CodeBadJSON, "The body is encoded in %s, but JSON must be UTF-8: "+
 			"`iconv -f %[1]s -t UTF-8` converts it.", e)
 	}
@@ -53,7 +54,7 @@ func ReadObject(body []byte, fields ...Field) *gateway.Error {
 // LooksLikeObject reports whether a body was meant to be a JSON object, in any encoding.
 func LooksLikeObject(body []byte) bool {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, byteOrderMark))
-	return bytes.HasPrefix(body, []byte("{")) || words.EncodingOf(body) != ""
+	return bytes.HasPrefix(body, []byte("{")) || charset.EncodingOf(body) != ""
 }
 
 func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
