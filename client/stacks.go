@@ -10,6 +10,9 @@ import (
 	"unicode/utf8"
 )
 
+// maxNameBytes is the maximum length of the name of a stack or a key.
+const maxNameBytes = 512
+
 // End is an end of a stack. The zero value is the top.
 type End string
 

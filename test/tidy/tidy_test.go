@@ -28,20 +28,22 @@ const module = "github.com/drystone-store/drystone/"
 // folder, and those of a folder with a lower rank.
 var ranks = map[string]int{
 	"raft": 1, "base": 1, // neither imports anything of ours
-	"client":  2,
-	"storage": 3, "outbox": 3,
-	"core":  4,
-	"store": 5, "service": 5,
-	"node":     6,
-	"gateway":  7,
-	"protocol": 8,
-	"command":  9,
-	".":        10,
-	"proof":    11,
+	"importclient": 2,
 
-	"drystonetest": 12, "cmd": 12, "testkit": 12,
-	"test": 13, "bench": 13, "tools": 13,
-	"examples": 14,
+	"client":  3,
+	"storage": 4, "outbox": 4,
+	"core":  5,
+	"store": 6, "service": 6,
+	"node":     7,
+	"gateway":  8,
+	"protocol": 9,
+	"command":  10,
+	".":        11,
+	"proof":    12,
+
+	"drystonetest": 13, "cmd": 13, "testkit": 13,
+	"test": 14, "bench": 14, "tools": 14,
+	"examples": 15,
 }
 
 // public are the packages that other programs, and so the examples, may import.

@@ -86,7 +86,7 @@ suite_race() {
 	fi
 	race -skip TestReleasedService . ./client $longest $(printf './internal/%s ' node node/transport \
 		protocol/storeresp service/application gateway gateway/budget command/logqueue protocol/server \
-		protocol/pubsub protocol/watch protocol/storehttp protocol/web/http1)
+		protocol/pubsub protocol/watch protocol/storehttp protocol/web/http1 importclient)
 }
 
 # suite_raceall leaves out only what has no goroutines that share memory, or runs other programs.

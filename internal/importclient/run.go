@@ -1,20 +1,20 @@
-package client
+package importclient
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 )
 
 const importPath, checkPath = "/v1/import", "/v1/import/check"
 
 // importRefuse is the node's name for the default mode.
-const importRefuse ImportMode = "refuse"
+const importRefuse Mode = "refuse"
 
 // These bound a batch. A node applies such a batch in a few milliseconds, so it hardly delays other
 // clients.
@@ -25,25 +25,25 @@ var errImportFinished = errors.New("the import has finished")
 
 // importRun is one call of Import.
 type importRun struct {
-	client  *Client
+	cluster Cluster
 	ctx     context.Context
-	options ImportOptions
+	options Options
 	input   *importInput
 	last    importReply
-	result  ImportResult
+	result  Result
 	clock   importClock
 
-	lastDiffering ImportObject // the object last counted in Differing, to count it only once
+	lastDiffering Object // the object last counted in Differing, to count it only once
 }
 
 type importReply struct {
-	ImportCounts
+	Counts
 	importForecast
 	Position, Op, Conflict uint64
 	Changed                []uint64
 	Finished               bool
 	Report                 *nodeReport
-	Mode                   ImportMode
+	Mode                   Mode
 	MaxValueBytes          uint64 `json:"max_value_bytes"`
 	TokenPrefix            []byte `json:"token_prefix"`
 }
@@ -61,7 +61,7 @@ type importBatch struct {
 }
 
 type batchedPart struct {
-	ImportObject
+	Object
 	line    uint64
 	expired bool // it is the first part of an object that has expired
 }
@@ -97,10 +97,10 @@ func (r *importRun) do() error {
 	}
 	r.result.Created -= min(r.result.Created, r.result.Expired) // see importClock.skip
 	if err == errImportFinished {
-		r.result, err = ImportResult{AlreadyDone: true}, nil
+		r.result, err = Result{AlreadyDone: true}, nil
 	}
 	if r.result.Partial = r.result.Partial && err != nil; err == nil && !r.options.DryRun {
-		r.result.receipt = r.receipt()
+		r.result.Receipt = r.receipt()
 	}
 	return err
 }
@@ -112,7 +112,7 @@ func (r *importRun) resume() error {
 		return err
 	}
 	o, earlier := &r.options, r.last.Mode
-	if o.Mode == ImportReplace && (earlier == ImportMerge || earlier == ImportSkipExisting) {
+	if o.Mode == Replace && (earlier == Merge || earlier == SkipExisting) {
 		o.Restart = true // the earlier run may have kept objects that this one must replace
 	}
 	if _, err := os.Stat(r.receipt()); err == nil && r.last.Position == 0 && !o.Restart {
@@ -141,14 +141,12 @@ func (r *importRun) findProgress() error {
 	return err
 }
 
-// receipt returns the path of the file in ImportOptions.ReceiptDir, or "".
+// receipt returns the path of the file in Options.ReceiptDir, or "".
 func (r *importRun) receipt() string {
 	if r.options.ReceiptDir == "" {
 		return ""
 	}
-	r.client.pool.mu.Lock()
-	defer r.client.pool.mu.Unlock()
-	return filepath.Join(r.options.ReceiptDir, r.input.id+"-"+url.QueryEscape(r.client.pool.cluster))
+	return filepath.Join(r.options.ReceiptDir, r.input.id+"-"+url.QueryEscape(r.cluster.ID()))
 }
 
 func (r *importRun) writeAll() error {
@@ -230,7 +228,7 @@ func (r *importRun) check(b *importBatch) error {
 		return err
 	}
 	sum, more := &r.result, &r.last
-	sum.ImportCounts = ImportCounts{
+	sum.Counts = Counts{
 		sum.Created + more.Created, sum.Replaced + more.Replaced, sum.Merged + more.Merged,
 		sum.Skipped + more.Skipped, sum.Conflicts + more.Conflicts,
 	}
@@ -240,7 +238,7 @@ func (r *importRun) check(b *importBatch) error {
 	}
 	for _, number := range more.Changed {
 		if len(sum.Changed) < maxImportNames && number-1 < uint64(len(b.parts)) {
-			sum.Changed = append(sum.Changed, b.parts[number-1].ImportObject)
+			sum.Changed = append(sum.Changed, b.parts[number-1].Object)
 		}
 	}
 	return r.noteConflict(b)
@@ -255,17 +253,17 @@ func (r *importRun) write(b *importBatch) error {
 	// merge compares them in a request of its own. It does so even for a batch that another run has
 	// applied, because that run may have reported nothing.
 	writeCompares := r.last.Position < b.end()
-	if r.options.Mode == ImportMerge && !writeCompares {
+	if r.options.Mode == Merge && !writeCompares {
 		if _, err := r.compare("advance", b); err != nil {
 			return err
 		}
 	}
 	for r.last.Position < b.end() {
 		if r.last.Position < b.from {
-			return &ImportError{Detail: "another client has restarted this import, or flushed the store"}
+			return &Error{Detail: "another client has restarted this import, or flushed the store"}
 		}
 		err := r.send(importPath, "advance", b)
-		r.result.Partial = r.result.Partial || r.last.Position > 0 || errors.Is(err, ErrUnknown)
+		r.result.Partial = r.result.Partial || r.last.Position > 0 || r.cluster.MayBeApplied(err)
 		if err == nil {
 			err = r.noteConflict(b)
 		}
@@ -287,7 +285,7 @@ func (r *importRun) noteConflict(b *importBatch) error {
 	p := b.parts[r.last.Conflict-1]
 	// In this mode, the node would stop at the conflicting part on every try.
 	if cmp.Or(r.options.Mode, importRefuse) == importRefuse {
-		return &ImportError{p.line, fmt.Sprintf("the name %s already exists", p), ErrExists}
+		return &Error{p.line, fmt.Sprintf("the name %s already exists", p), ErrExists}
 	}
 	r.result.ConflictLine = cmp.Or(r.result.ConflictLine, p.line)
 	return nil
@@ -295,17 +293,16 @@ func (r *importRun) noteConflict(b *importBatch) error {
 
 // request sends a batch, with retries and failover.
 func (r *importRun) request(path, action string, b *importBatch, reply *importReply) error {
-	k := call{
-		method: http.MethodPost, path: path, body: b.body, contentType: bytesType,
-		write: path == importPath, idempotent: true, query: url.Values{
-			"id": {r.input.progressID()}, "prefix": {string(r.input.prefix)}, "action": {action},
-			"mode": {string(cmp.Or(r.options.Mode, importRefuse))},
-		},
+	query := url.Values{
+		"id": {r.input.progressID()}, "prefix": {string(r.input.prefix)}, "action": {action},
+		"mode": {string(cmp.Or(r.options.Mode, importRefuse))},
 	}
-	setNumber(k.query, "from", b.from)
-	setNumber(k.query, "since", r.last.Op)
-	_, err := r.client.send(r.ctx, k, reply)
-	return err
+	for name, n := range map[string]uint64{"from": b.from, "since": r.last.Op} {
+		if n > 0 {
+			query.Set(name, strconv.FormatUint(n, 10))
+		}
+	}
+	return r.cluster.Send(r.ctx, Request{path, query, b.body, path == importPath}, reply)
 }
 
 // send is like request, and stores the reply in r.last.
@@ -315,9 +312,9 @@ func (r *importRun) send(path, action string, b *importBatch) error {
 		return err
 	}
 	if path == importPath && r.last.Position > 0 {
-		r.result.ImportCounts = r.last.ImportCounts
+		r.result.Counts = r.last.Counts
 		if r.last.Report != nil { // the report covers all batches so far
-			r.result.ImportReport = ImportReport{}
+			r.result.Report = Report{}
 			r.result.addGroups(r.last.Report)
 			r.result.addStacks(r.last.Report)
 		}

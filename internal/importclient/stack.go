@@ -1,14 +1,20 @@
-package client
+package importclient
 
 import (
 	"bytes"
 	"encoding/binary"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
 const (
+	// These are the store's limits.
 	maxImportedErrorBytes = 1024
+	maxUniqueBytes        = 256
+	maxGroupBytes         = 256
+	maxQueueLimit         = 1_000_000
+	maxRatePeriod         = 24 * time.Hour
 
 	// An encoded item has one byte for the end of the stack at which it enters (top or bottom). These
 	// flags use the high bits of that byte.
@@ -162,8 +168,8 @@ func (p *importParser) appendGroup(dst []byte, group rawJSON) []byte {
 	switch {
 	case p.part.database != 0:
 		p.failf("only database 0 can have jobs with a group")
-	case len(name) == 0 || len(name) > MaxGroupBytes:
-		p.failf("a group's name has %d bytes; it must have 1 to %d", len(name), MaxGroupBytes)
+	case len(name) == 0 || len(name) > maxGroupBytes:
+		p.failf("a group's name has %d bytes; it must have 1 to %d", len(name), maxGroupBytes)
 	}
 	dst = codec.AppendBytes(dst, name)
 	dst = binary.AppendUvarint(dst, p.number("concurrency", f.get("concurrency"), 0, maxQueueLimit))
@@ -196,8 +202,8 @@ func (p *importParser) parseKept(kept rawJSON) {
 // and the boolean from the field that flag names.
 func (p *importParser) appendUnique(dst []byte, f jsonFields, flag string) []byte {
 	name := p.plainText("a unique name", f.get("name"))
-	if len(name) == 0 || len(name) > MaxUniqueBytes {
-		p.failf("a unique name has %d bytes; it must have 1 to %d", len(name), MaxUniqueBytes)
+	if len(name) == 0 || len(name) > maxUniqueBytes {
+		p.failf("a unique name has %d bytes; it must have 1 to %d", len(name), maxUniqueBytes)
 	}
 	dst = codec.AppendBytes(dst, name)
 	return codec.AppendBool(dst, p.choice(flag, f.get(flag), "false", "true"))

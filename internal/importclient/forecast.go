@@ -1,6 +1,6 @@
-package client
+package importclient
 
-// maxImportNames bounds each list of objects in an ImportResult.
+// maxImportNames bounds each list of objects in a Result.
 const maxImportNames = 10
 
 // importForecast is the part of a reply that predicts the effect of a batch.
@@ -29,10 +29,10 @@ func (r *importRun) compare(action string, b *importBatch) (reply importReply, _
 func (r *importRun) noteDiffering(b *importBatch, numbers []uint64) {
 	sum := &r.result
 	for _, number := range numbers {
-		if number-1 >= uint64(len(b.parts)) || b.parts[number-1].ImportObject == r.lastDiffering {
+		if number-1 >= uint64(len(b.parts)) || b.parts[number-1].Object == r.lastDiffering {
 			continue
 		}
-		r.lastDiffering = b.parts[number-1].ImportObject
+		r.lastDiffering = b.parts[number-1].Object
 		if sum.Differing++; len(sum.FirstDiffering) < maxImportNames {
 			sum.FirstDiffering = append(sum.FirstDiffering, r.lastDiffering)
 		}
@@ -52,8 +52,8 @@ func (r *importRun) forecast() error {
 	if err != nil || added <= freed {
 		return err
 	}
-	s, err := r.client.Status(r.ctx, StatusOptions{})
-	if after, quota := s.DataBytes+added-freed, s.Settings["max_data_bytes"]; quota > 0 {
+	used, quota, err := r.cluster.Quota(r.ctx)
+	if after := used + added - freed; quota > 0 {
 		r.result.OverQuotaBytes = after - min(after, quota)
 	}
 	return err

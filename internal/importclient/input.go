@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"bytes"
@@ -16,12 +16,12 @@ import (
 // A part is an object, or some of its elements. Parts are sorted by stage (see importStages),
 // database and name. Memory use is constant, except for consumer groups.
 
-func lineError(line uint64, format string, args ...any) *ImportError {
-	return &ImportError{Line: line, Detail: fmt.Sprintf(format, args...)}
+func lineError(line uint64, format string, args ...any) *Error {
+	return &Error{Line: line, Detail: fmt.Sprintf(format, args...)}
 }
 
 // importLimits holds the parser's settings: the limits of the cluster and of the client's token,
-// and ImportOptions.RelativeTimes.
+// and Options.RelativeTimes.
 type importLimits struct {
 	maxValueBytes uint64
 	prefix        []byte
@@ -50,7 +50,7 @@ type importInput struct {
 	spool  spool
 }
 
-// readImport reads an input to its end. The error is an *ImportError, or that of the spool.
+// readImport reads an input to its end. The error is an *Error.
 func readImport(r io.Reader, limits importLimits) (*importInput, error) {
 	in, digest := &importInput{spool: spool{runBytes: 4 << 20}}, sha256.New()
 	in.groups = inputGroups{}
@@ -96,7 +96,7 @@ func (in *importInput) progressID() string {
 }
 
 // each calls do for all parts in order, until it returns an error. A part is valid during the call.
-// each returns an *ImportError if the lines of one name contradict each other.
+// each returns an *Error if the lines of one name contradict each other.
 func (in *importInput) each(do func(*importPart) error) error {
 	if !in.staged() {
 		return in.eachOf(in.stages, do)
@@ -141,7 +141,7 @@ type importObject struct {
 const maxCompared = 1 << 16
 
 // add returns an error if a part contradicts the earlier ones.
-func (o *importObject) add(p *importPart) *ImportError {
+func (o *importObject) add(p *importPart) *Error {
 	switch first := &o.first; {
 	case !p.continues:
 	case p.of != first.of:

@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"bytes"
@@ -175,7 +175,7 @@ func (p *importParser) number(name string, v rawJSON, minimum, maximum uint64) u
 }
 
 // absoluteTime parses an RFC 3339 time, and returns it in Unix ms. It returns 0 if v is absent, or
-// if ImportOptions.RelativeTimes is set and the line also has a relative time, relativeMs.
+// if Options.RelativeTimes is set and the line also has a relative time, relativeMs.
 func (p *importParser) absoluteTime(name string, v rawJSON, relativeMs uint64) uint64 {
 	if v == nil {
 		return 0

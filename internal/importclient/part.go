@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"encoding/binary"
@@ -49,7 +49,7 @@ type importPart struct {
 	backlogBits uint64 // the number of backlog bits in head, if mark is markBacklog
 }
 
-func (p *importPart) object() ImportObject { return ImportObject{string(p.name), int(p.database)} }
+func (p *importPart) object() Object { return Object{string(p.name), int(p.database)} }
 
 // hasEntries reports whether the elements are entries of a stream.
 func (p *importPart) hasEntries() bool {

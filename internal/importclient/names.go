@@ -1,9 +1,8 @@
-package client
+package importclient
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"hash/maphash"
 	"io"
 	"math"
@@ -40,11 +39,19 @@ const (
 	nameReadTimeout = 10 * time.Second
 )
 
-// ImportJob identifies a unique job of an import.
-type ImportJob struct {
-	Stack  string `json:"stack"`
-	Unique string `json:"unique"`
-}
+// Job identifies a unique job of an import.
+type Job struct{ Stack, Unique string }
+
+// NameState is what a stack holds under a unique name.
+type NameState int
+
+// The states of a unique name.
+const (
+	NameIsFree NameState = iota
+	NameHasJob           // a job with the name is waiting, delayed or reserved
+	NameIsKept           // the job has ended, and the stack keeps its name
+	NameIsDead           // the job is a dead letter, and the stack may still keep its name
+)
 
 // uniqueJobs yields the name of each unique job in a part. It skips the other Redis databases, in
 // which no push checks a name.
@@ -79,7 +86,7 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 // it cannot go through the input. If a read from the cluster fails, the remaining names count as
 // unchecked.
 func (r *importRun) checkNames() error {
-	if r.options.Mode != ImportMerge || r.input.uniqueJobs == 0 {
+	if r.options.Mode != Merge || r.input.uniqueJobs == 0 {
 		return nil
 	}
 	c := nameCheck{run: r, seed: maphash.MakeSeed()}
@@ -118,7 +125,7 @@ func (r *importRun) checkNames() error {
 
 // mayExist reports whether a stack may exist in the cluster. It returns false if the earlier check
 // of the batches has shown that it does not.
-func (r *importRun) mayExist(stack ImportObject) bool {
+func (r *importRun) mayExist(stack Object) bool {
 	listsAll := r.last.Position == 0 && r.result.Merged == uint64(len(r.result.Changed))
 	return !listsAll || slices.Contains(r.result.Changed, stack)
 }
@@ -157,11 +164,11 @@ type nameCheck struct {
 }
 
 type nameLookup struct {
-	ImportJob
+	Job
 	resumed bool // see nameCheck
 
-	hasJob, isKept, isDead bool
-	err                    error
+	state NameState
+	err   error
 }
 
 func (c *nameCheck) beginStack(name string, resumed bool) {
@@ -173,7 +180,7 @@ func (c *nameCheck) beginStack(name string, resumed bool) {
 // add queues the unique name of the current stack's next job to be checked.
 func (c *nameCheck) add(name []byte) {
 	c.jobs++
-	l := nameLookup{ImportJob: ImportJob{c.stack, string(name)}, resumed: c.resumed}
+	l := nameLookup{Job: Job{c.stack, string(name)}, resumed: c.resumed}
 	c.pending = append(c.pending, l)
 	if c.jobs <= maxNameLookups || len(c.pending) > maxNameLookups {
 		c.checkPending()
@@ -233,8 +240,11 @@ func (c *nameCheck) compareWithExport(l nameLookup) {
 		return
 	}
 	hash := maphash.String(c.seed, l.Unique)
-	_, l.hasJob = slices.BinarySearch(c.jobNames, hash)
-	_, l.isKept = slices.BinarySearch(c.keptNames, hash)
+	if _, hasJob := slices.BinarySearch(c.jobNames, hash); hasJob {
+		l.state = NameHasJob
+	} else if _, isKept := slices.BinarySearch(c.keptNames, hash); isKept {
+		l.state = NameIsKept
+	}
 	c.record(l)
 }
 
@@ -244,11 +254,12 @@ func (c *nameCheck) flush() {
 	defer cancel()
 	var running sync.WaitGroup
 	for i := range c.lookups {
-		running.Go(func() { c.lookups[i].send(ctx, c.run.client) })
+		l := &c.lookups[i]
+		running.Go(func() { l.state, l.err = c.run.cluster.LookUpName(ctx, l.Job) })
 	}
 	running.Wait()
 	for _, l := range c.lookups {
-		if l.isDead { // the job is dead; only an export shows whether its name is still kept
+		if l.state == NameIsDead { // only an export shows whether the name is still kept
 			c.compareWithExport(l)
 		} else {
 			c.record(l)
@@ -257,34 +268,18 @@ func (c *nameCheck) flush() {
 	c.lookups = c.lookups[:0]
 }
 
-func (l *nameLookup) send(ctx context.Context, c *Client) {
-	job, err := c.GetJob(ctx, l.Stack, l.Unique, ReadOptions{})
-	if errors.Is(err, ErrNoSuchJob) || errors.Is(err, &Error{Code: codeWrongType}) {
-		return
-	}
-	l.err = err
-	switch job.State {
-	case JobReserved, JobWaiting, JobDelayed:
-		l.hasJob = true
-	case JobDone, JobRemoved:
-		l.isKept = true
-	case JobDead:
-		l.isDead = true
-	}
-}
-
 func (c *nameCheck) record(l nameLookup) {
 	sum := &c.run.result
 	switch {
 	case l.err != nil:
 		c.failed = true
 		sum.NamesUnchecked++
-	case l.hasJob, l.isKept && !l.resumed:
+	case l.state == NameHasJob, l.state == NameIsKept && !l.resumed:
 		sum.NamesTaken++
 		if len(sum.FirstNamesTaken) < maxImportNames {
-			sum.FirstNamesTaken = append(sum.FirstNamesTaken, l.ImportJob)
+			sum.FirstNamesTaken = append(sum.FirstNamesTaken, l.Job)
 		}
-	case l.isKept:
+	case l.state == NameIsKept:
 		sum.NamesUnchecked++
 	}
 }
@@ -302,11 +297,7 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 	timeout := time.AfterFunc(nameReadTimeout, cancel)
 	from, to := io.Pipe()
 	defer from.Close()
-	exporting.Go(func() {
-		o := ExportOptions{Name: stack, Type: "stack", Database: new(int), Details: true}
-		_, err := c.run.client.Export(ctx, to, o)
-		to.CloseWithError(err)
-	})
+	exporting.Go(func() { to.CloseWithError(c.run.cluster.ExportStack(ctx, to, stack)) })
 	type named struct{ Name string }
 	limited := &io.LimitedReader{R: from, N: maxBytes}
 	for lines := json.NewDecoder(limited); ; {

@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"bufio"
@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"container/heap"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -36,7 +37,16 @@ func (s *spool) add(key, value []byte) error {
 	if len(s.pending) < s.runBytes {
 		return nil
 	}
-	return s.writeRun()
+	return spoolError(s.writeRun())
+}
+
+// spoolError adds advice to an error of the temporary file, which may be nil.
+func spoolError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &Error{Err: err, Detail: fmt.Sprintf("cannot keep a copy of the input in %s (%v): "+
+		"set TMPDIR to a directory with enough space", os.TempDir(), withoutPath(err))}
 }
 
 func (s *spool) eachPending(do func(key, value []byte) error) error {
@@ -86,7 +96,7 @@ func (s *spool) each(do func(key, value []byte) error) (err error) {
 	}
 	if len(s.index) > 0 {
 		if err := s.writeRun(); err != nil {
-			return err
+			return spoolError(err)
 		}
 	}
 	s.pending, s.index = nil, nil
@@ -96,7 +106,7 @@ func (s *spool) each(do func(key, value []byte) error) (err error) {
 		size := max(1024, s.runBytes/2/len(s.ends))
 		r := &spoolRun{number: i, from: bufio.NewReaderSize(section, size)}
 		if r.key, err = r.read(nil); err != nil {
-			return err
+			return spoolError(err)
 		}
 		all, start = append(all, r), end
 	}
@@ -104,7 +114,7 @@ func (s *spool) each(do func(key, value []byte) error) (err error) {
 	for heap.Init(&all); len(all) > 0; {
 		r := all[0]
 		if value, err = r.read(value); err != nil {
-			return err
+			return spoolError(err)
 		}
 		if err := do(r.key, value); err != nil {
 			return err
@@ -115,7 +125,7 @@ func (s *spool) each(do func(key, value []byte) error) (err error) {
 		case io.EOF:
 			heap.Pop(&all)
 		default:
-			return err
+			return spoolError(err)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"bytes"
@@ -251,7 +251,7 @@ func TestImportEndlessLine(t *testing.T) {
 	}
 }
 
-// FuzzImport checks that an input is refused with an ImportError, or is valid for the store, and
+// FuzzImport checks that an input is refused with an Error, or is valid for the store, and
 // that a string is read as package json reads it.
 func FuzzImport(f *testing.F) {
 	for line := range strings.Lines(dataLines + `"\ud83d\ude00\u00e9\t\\"`) {
@@ -263,7 +263,7 @@ func FuzzImport(f *testing.F) {
 	f.Add([]byte(inUTF16(keyLine, binary.BigEndian)))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		_, err := identify(t, bytes.NewReader(text))
-		if _, ok := errors.AsType[*ImportError](err); err != nil && !ok {
+		if _, ok := errors.AsType[*Error](err); err != nil && !ok {
 			t.Fatal(err)
 		}
 		want, v := "", rawJSON(bytes.TrimSpace(text))

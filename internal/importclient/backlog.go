@@ -1,4 +1,4 @@
-package client
+package importclient
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 //
 // Only the first 256 groups of a stream have backlogs. For any other group, the import restores
 // only the entries that were pending in the input, and reports every entry at or below the group's
-// position as hidden (see ImportEntries.Hidden).
+// position as hidden (see Entries.Hidden).
 //
 // Workers that run during an import can interfere in two ways. An entry that is pending in the
 // input becomes pending when the import reaches the group's line, even if a worker has acknowledged
@@ -36,7 +36,7 @@ type inputGroup struct {
 }
 
 // inputGroups holds the first maxBacklogGroups consumer groups of each stream.
-type inputGroups map[ImportObject][]*inputGroup
+type inputGroups map[Object][]*inputGroup
 
 // collect records the consumer group and the pending entries of a part, if it has any.
 func (all inputGroups) collect(p *importPart) {
@@ -58,7 +58,7 @@ func (all inputGroups) collect(p *importPart) {
 
 // findOrAdd returns the named consumer group of a stream, and adds it if it is new. It returns nil
 // if the group is new and the stream already has maxBacklogGroups.
-func (all inputGroups) findOrAdd(stream ImportObject, name, lastID []byte) *inputGroup {
+func (all inputGroups) findOrAdd(stream Object, name, lastID []byte) *inputGroup {
 	for _, g := range all[stream] {
 		if bytes.Equal(g.name, name) {
 			return g
