@@ -3,10 +3,10 @@ package importclient
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"io"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/base/charset"
 )
 
 // maxLineBytes bounds a line, without its ending.
@@ -25,8 +25,6 @@ var otherFormats = []struct{ magic, cause string }{
 	{"DSS1", "is a snapshot, not an export: use `drystone export DIRECTORY | drystone import`"},
 	{"*2\r\n$6\r\nSELECT", "has Redis commands, not JSON lines: send it with `redis-cli --pipe`"},
 	{"REDIS0", "is an RDB file of Redis, not JSON lines"},
-	{"\xff\xfe\x00\x00", "is in UTF-32: save it as UTF-8"},
-	{"\x00\x00\xfe\xff", "is in UTF-32: save it as UTF-8"},
 }
 
 // lineReader splits UTF-8 or UTF-16 text into lines at LF or CRLF. It splits at CR instead if the
@@ -40,22 +38,18 @@ type lineReader struct {
 }
 
 func newLineReader(r io.Reader) (*lineReader, error) {
-	l := &lineReader{from: bufio.NewReaderSize(&stickyReader{from: r}, lineBufferBytes), ending: '\n'}
-	head, _ := l.from.Peek(16)
+	raw := bufio.NewReaderSize(&stickyReader{from: r}, lineBufferBytes)
+	head, _ := raw.Peek(16)
 	for _, f := range otherFormats {
 		if bytes.HasPrefix(head, []byte(f.magic)) {
 			return nil, lineError(1, "the input %s", f.cause)
 		}
 	}
-	switch {
-	case len(head) < 2:
-	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
-		l.from = bufio.NewReaderSize(&utf16Reader{from: l.from, order: binary.LittleEndian},
-			lineBufferBytes)
-	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
-		l.from = bufio.NewReaderSize(&utf16Reader{from: l.from, order: binary.BigEndian}, lineBufferBytes)
+	l := &lineReader{from: bufio.NewReaderSize(charset.NewReader(raw), lineBufferBytes), ending: '\n'}
+	head, err := l.from.Peek(lineBufferBytes) // the reader repeats an error, so next also gets it
+	if _, isUnsupported := errors.AsType[charset.UnsupportedError](err); isUnsupported {
+		return nil, lineError(1, "%v", err)
 	}
-	head, _ = l.from.Peek(lineBufferBytes)
 	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
 		l.ending = '\r'
 	}
@@ -76,6 +70,10 @@ func (l *lineReader) next() ([]byte, error) {
 		case err == bufio.ErrBufferFull:
 		case err == nil, err == io.EOF && len(l.line) > 0:
 			l.number, l.ended = l.number+1, err != nil
+			if l.number == 1 {
+				return bytes.TrimSpace(l.line), nil
+			}
+			// If several files were joined, each may begin with a mark of its own.
 			return bytes.TrimSpace(bytes.TrimPrefix(l.line, []byte("\ufeff"))), nil
 		default:
 			return nil, err
@@ -94,38 +92,4 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 		n, s.err = s.from.Read(p)
 	}
 	return n, s.err
-}
-
-// utf16Reader converts UTF-16 to UTF-8. It converts invalid UTF-16 to the byte 0xff, which is
-// invalid UTF-8.
-type utf16Reader struct {
-	from    *bufio.Reader
-	order   binary.ByteOrder
-	pending bytes.Buffer
-}
-
-func (u *utf16Reader) Read(p []byte) (int, error) {
-	for u.pending.Len() < len(p) {
-		next, err := u.from.Peek(4)
-		if err != nil && err != io.EOF {
-			return 0, err
-		} else if len(next) == 0 {
-			break
-		}
-		r, size := rune(-1), min(len(next), 2)
-		if size == 2 {
-			r = rune(u.order.Uint16(next))
-		}
-		if len(next) == 4 {
-			if pair := utf16.DecodeRune(r, rune(u.order.Uint16(next[2:]))); pair != utf8.RuneError {
-				r, size = pair, 4
-			}
-		}
-		if u.from.Discard(size); utf8.ValidRune(r) {
-			u.pending.WriteRune(r)
-		} else {
-			u.pending.WriteByte(0xff)
-		}
-	}
-	return u.pending.Read(p)
 }

@@ -71,7 +71,6 @@ func TestImportAsPeopleSave(t *testing.T) {
 		"no last newline": strings.TrimSpace(clean),
 		"UTF-16LE":        inUTF16("\ufeff"+with("\n", "\r\n"), binary.LittleEndian),
 		"UTF-16BE":        inUTF16("\ufeff"+clean, binary.BigEndian),
-		"bare UTF-16":     inUTF16(clean, binary.LittleEndian),
 		"spaces":          with(",", " ,\t", ":", " : ", "{", " { ", "]", " ] ", `"key"`, `" key "`),
 		"letter case":     with("type", "Type", "key", "KEY", "base64", "Base64", "bottom", "BOTTOM"),
 		"escapes":         with("é😀/", `\u00e9\uD83D\ude00\/`),
@@ -103,6 +102,11 @@ var importMistakes = [][2]string{
 	{"name,value", "line 1: expected a JSON object"},
 	{"{'type':'key'}", "line 1: the line is not valid JSON at byte 2"},
 	{"{\"name\":\"\xe9\"}", "line 1: the line is not valid UTF-8"},
+	{inUTF16(keyLine, binary.LittleEndian), "line 1: unsupported encoding UTF-16LE without a byte-"},
+	{"\xff\xfe\x00\x00{\x00\x00\x00", "line 1: unsupported encoding UTF-32LE"},
+	{inUTF16("\ufeff"+keyLine, binary.BigEndian) + "\n", "line 2: the line is not valid UTF-8"},
+	{strings.Replace(inUTF16("\ufeff\n"+keyLine, binary.BigEndian), "\xde\x00", "", 1),
+		"line 2: the line is not valid UTF-8"},
 	{`{"format":"drystone export","version":2}`, "line 1: the export has format version 2"},
 	{`{"type":"list"}`, "line 1: type must be key, stack"},
 	{`{"type":"key","name":"a","ttl":1}`, `line 1: unknown field "ttl"`},
@@ -260,7 +264,7 @@ func FuzzImport(f *testing.F) {
 	for _, c := range importMistakes {
 		f.Add([]byte(c[0]))
 	}
-	f.Add([]byte(inUTF16(keyLine, binary.BigEndian)))
+	f.Add([]byte(inUTF16("\ufeff"+keyLine, binary.BigEndian)))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		_, err := identify(t, bytes.NewReader(text))
 		if _, ok := errors.AsType[*Error](err); err != nil && !ok {

@@ -38,3 +38,24 @@ func TestTransitiveImports(t *testing.T) {
 		}
 	}
 }
+
+// TestClientModules checks which modules a program gets with package client, through any chain of
+// imports and on any system (docs/adr/0008-modules.md).
+func TestClientModules(t *testing.T) {
+	slow.Long(t)
+	allowed := []string{strings.TrimSuffix(module, "/"), "golang.org/x/sys", "golang.org/x/text"}
+	for _, system := range []string{"linux", "darwin", "windows"} {
+		list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "./client")
+		list.Dir = root
+		list.Env = append(list.Environ(), "GOOS="+system)
+		out, err := list.Output()
+		if err != nil || len(out) == 0 {
+			t.Fatalf("go list -deps ./client for %s: %v", system, err)
+		}
+		for _, path := range slices.Compact(strings.Fields(string(out))) {
+			if !slices.Contains(allowed, path) {
+				t.Errorf("on %s, client depends on the module %s", system, path)
+			}
+		}
+	}
+}

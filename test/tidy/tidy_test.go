@@ -49,11 +49,11 @@ var ranks = map[string]int{
 // public are the packages that other programs, and so the examples, may import.
 var public = []string{".", "client", "drystonetest", "drystonetest/storetest", "outbox", "raft"}
 
-// stdlibOnly are raft, the folders whose code is applied from the log, and client. They import no
-// module but golang.org/x/sys (docs/adr/0008-modules.md).
+// stdlibOnly are raft, and the folders whose code is applied from the log. They import no module
+// but golang.org/x/sys (docs/adr/0008-modules.md). TestClientModules has the rule for client.
 var stdlibOnly = []string{
 	"raft", "base/codec", "base/jsonvalue", "base/persistent", "base/resp", "core/api",
-	"core/operation", "core/statemachine", "store", "service", "client",
+	"core/operation", "core/statemachine", "store", "service",
 }
 
 // within reports whether a package is one of some, or below one of them.
