@@ -58,9 +58,8 @@ func (p *importParser) object(f jsonFields, name string, v rawJSON) jsonFields {
 		p.mismatch(name, v, "a JSON object")
 		return f
 	}
-	for s := v.content(); len(f) < maxFields; {
-		quoted := s.next()
-		if quoted == nil {
+	for quoted, value := range v.members {
+		if len(f) == maxFields {
 			break
 		}
 		name := quoted.word()
@@ -70,7 +69,7 @@ func (p *importParser) object(f jsonFields, name string, v rawJSON) jsonFields {
 		if slices.ContainsFunc(f, func(other jsonField) bool { return bytes.Equal(other.name, name) }) {
 			p.failf("the field %.60q is given twice", name)
 		}
-		f = append(f, jsonField{name, s.next()})
+		f = append(f, jsonField{name, value})
 	}
 	return f
 }
@@ -85,30 +84,31 @@ func (p *importParser) only(f jsonFields, of string, known ...string) {
 	}
 }
 
-func (p *importParser) array(name string, v rawJSON) jsonSequence {
+// array returns v if it is an array, and otherwise nil.
+func (p *importParser) array(name string, v rawJSON) rawJSON {
 	if !v.is('[') {
 		p.mismatch(name, v, "an array")
 		return nil
 	}
-	return v.content()
+	return v
 }
 
 // pairs calls do for the pairs of an array, or for the names and values of an object.
 func (p *importParser) pairs(name string, v rawJSON, do func(first, second rawJSON)) {
 	if v.is('{') {
-		s := v.content()
-		for first := s.next(); first != nil; first = s.next() {
-			do(first, s.next())
+		for first, second := range v.members {
+			do(first, second)
 		}
 		return
 	}
 	for pair := range p.array(name, v).all {
-		var s jsonSequence
+		var s *jsonSequence
 		if pair.is('[') {
 			s = pair.content()
 		}
-		first, second := s.next(), s.next()
-		if second == nil || s.next() != nil {
+		first, second, third := s.next(), s.next(), s.next()
+		s.close()
+		if second == nil || third != nil {
 			p.mismatch("each of "+name, pair, `a pair such as ["a","1"]`)
 			return
 		}

@@ -2,92 +2,98 @@ package importclient
 
 import (
 	"bytes"
-	"encoding/hex"
-	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"sync"
 )
 
-// This file takes apart JSON that has passed json.Valid. json.Unmarshal would be several times
-// slower, and would silently accept a field that is given twice and half of a surrogate pair.
+// A line is not unmarshaled into a struct. Its fields may come in any order, while its type and its
+// encoding decide how the others are read, and an array may have millions of elements. So the
+// parser keeps each value as JSON until it needs it.
 
-// rawJSON is one JSON value, or nil for a field that is absent.
+// syntaxOnly leaves two checks to the parser, which can name the field in its error. It also lets a
+// hash repeat a field with the same value.
+var syntaxOnly = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+// rawJSON is one valid JSON value, or nil for a field that is absent.
 type rawJSON []byte
 
 func (v rawJSON) is(first byte) bool { return len(v) > 0 && v[0] == first }
 
-// jsonSequence is the unread content of a JSON array or object. In an object, names and values
-// alternate.
-type jsonSequence []byte
-
-func (v rawJSON) content() jsonSequence { return jsonSequence(v[1 : len(v)-1]) }
-
-func isSeparator(b byte) bool { return b <= ' ' || b == ',' || b == ':' }
-
-// next returns the next value, or nil at the end.
-func (s *jsonSequence) next() rawJSON {
-	text := *s
-	for len(text) > 0 && isSeparator(text[0]) {
-		text = text[1:]
-	}
-	i := 0
-	for depth := 0; i < len(text) && (depth > 0 || !isSeparator(text[i])); i++ {
-		switch text[i] {
-		case '[', '{':
-			depth++
-		case ']', '}':
-			depth--
-		case '"':
-			for i++; text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		}
-	}
-	if *s = text[i:]; i == 0 {
-		return nil
-	}
-	return rawJSON(text[:i])
+// jsonSequence reads the content of a JSON array or object. In an object, names and values
+// alternate. A nil sequence is empty.
+type jsonSequence struct {
+	text    rawJSON
+	buffer  bytes.Buffer
+	decoder jsontext.Decoder
 }
 
-func (s jsonSequence) all(yield func(rawJSON) bool) {
-	for v := s.next(); v != nil && yield(v); v = s.next() {
+var idleSequences = sync.Pool{New: func() any { return new(jsonSequence) }}
+
+// content returns the content of an array or object, or nil if v is absent.
+func (v rawJSON) content() *jsonSequence {
+	if v == nil {
+		return nil
 	}
+	s := idleSequences.Get().(*jsonSequence)
+	s.text = v
+	s.buffer = *bytes.NewBuffer(v) // the decoder reads a bytes.Buffer without copying it
+	s.decoder.Reset(&s.buffer, syntaxOnly)
+	_, _ = s.decoder.ReadToken() // cannot fail: v is valid
+	return s
+}
+
+// next returns the next value as a slice of the line, or nil at the end.
+func (s *jsonSequence) next() rawJSON {
+	if s == nil || s.decoder.PeekKind() == ']' || s.decoder.PeekKind() == '}' {
+		return nil
+	}
+	value, _ := s.decoder.ReadValue() // cannot fail: the text is valid
+	end := int(s.decoder.InputOffset())
+	return s.text[end-len(value) : end]
+}
+
+// close lets a later sequence reuse the decoder.
+func (s *jsonSequence) close() {
+	if s != nil {
+		idleSequences.Put(s)
+	}
+}
+
+// all yields the elements of an array.
+func (v rawJSON) all(yield func(rawJSON) bool) {
+	s := v.content()
+	defer s.close()
+	for element := s.next(); element != nil && yield(element); element = s.next() {
+	}
+}
+
+// members yields the names and values of an object.
+func (v rawJSON) members(yield func(name, value rawJSON) bool) {
+	s := v.content()
+	defer s.close()
+	for name := s.next(); name != nil && yield(name, s.next()); name = s.next() {
+	}
+}
+
+// length counts the elements of an array.
+func (v rawJSON) length() (n int) {
+	for range v.all {
+		n++
+	}
+	return n
 }
 
 // unquote decodes a JSON string. It reports false if the string has half of a surrogate pair.
 func (v rawJSON) unquote() (text []byte, ok bool) {
-	rest := v[1 : len(v)-1]
-	if bytes.IndexByte(rest, '\\') < 0 {
-		return rest, true
+	if bytes.IndexByte(v, '\\') < 0 {
+		return v[1 : len(v)-1], true
 	}
-	for text = make([]byte, 0, len(rest)); len(rest) > 0; {
-		switch r := rest.escapedUnit(); {
-		case rest[0] != '\\':
-			text, rest = append(text, rest[0]), rest[1:]
-		case r < 0:
-			text, rest = append(text, "\"\\/\b\f\n\r\t"[strings.IndexByte(`"\/bfnrt`, rest[1])]), rest[2:]
-		case !utf16.IsSurrogate(r):
-			text, rest = utf8.AppendRune(text, r), rest[6:]
-		default:
-			if r = utf16.DecodeRune(r, rest[6:].escapedUnit()); r == utf8.RuneError {
-				return nil, false
-			}
-			text, rest = utf8.AppendRune(text, r), rest[12:]
-		}
+	text, err := jsontext.AppendUnquote(nil, v)
+	if err != nil {
+		return nil, false
 	}
 	return text, true
-}
-
-// escapedUnit returns the UTF-16 code unit of a leading \u escape, or -1.
-func (v rawJSON) escapedUnit() rune {
-	if !v.is('\\') || v[1] != 'u' {
-		return -1
-	}
-	var unit [2]byte
-	_, _ = hex.Decode(unit[:], v[2:6])
-	return rune(unit[0])<<8 | rune(unit[1])
 }
 
 // word returns the text of a string without surrounding space, or any other value as it is.

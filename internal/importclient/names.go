@@ -2,7 +2,8 @@ package importclient
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"hash/maphash"
 	"io"
 	"math"
@@ -300,12 +301,12 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 	exporting.Go(func() { to.CloseWithError(c.run.cluster.ExportStack(ctx, to, stack)) })
 	type named struct{ Name string }
 	limited := &io.LimitedReader{R: from, N: maxBytes}
-	for lines := json.NewDecoder(limited); ; {
+	for lines := jsontext.NewDecoder(limited, syntaxOnly); ; {
 		var line struct {
 			Unique, Kept []named
 			Delayed      []struct{ Unique named }
 		}
-		err := lines.Decode(&line)
+		err := json.UnmarshalDecode(lines, &line, json.MatchCaseInsensitiveNames(true))
 		timeout.Stop()
 		if limited.N == 0 {
 			return nil

@@ -2,7 +2,8 @@ package importclient
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"unicode/utf8"
@@ -84,7 +85,7 @@ func parseLines(r io.Reader, limits importLimits, emit func(*importPart) error) 
 			continue
 		}
 		p.part = importPart{line: lines.number, export: p.export, elements: p.part.elements[:0]}
-		if line[0] != '{' || !utf8.Valid(line) || !json.Valid(line) {
+		if line[0] != '{' || !utf8.Valid(line) || !jsontext.Value(line).IsValid(syntaxOnly) {
 			p.explainSyntax(line, lines.ended)
 		} else if f = p.object(f[:0], "a line", line); f.get("format") != nil && f.get("type") == nil {
 			p.parseFrame(f)
@@ -97,9 +98,9 @@ func parseLines(r io.Reader, limits importLimits, emit func(*importPart) error) 
 
 // explainSyntax reports why a line is not a JSON object.
 func (p *importParser) explainSyntax(line []byte, last bool) {
-	syntax, invalid := errors.AsType[*json.SyntaxError](json.Unmarshal(line, new(struct{})))
-	incomplete := invalid && json.NewDecoder(bytes.NewReader(line)).Decode(new(struct{})) ==
-		io.ErrUnexpectedEOF
+	err := json.Unmarshal(line, new(jsontext.Value), syntaxOnly)
+	syntax, _ := errors.AsType[*jsontext.SyntacticError](err)
+	incomplete := errors.Is(err, io.ErrUnexpectedEOF)
 	switch {
 	case line[0] == '[':
 		p.failf("the input is a JSON array, not one object on each line: pipe it through `jq -c '.[]'`")
@@ -114,8 +115,8 @@ func (p *importParser) explainSyntax(line []byte, last bool) {
 		p.failf("the JSON object does not end on its line: if the input is pretty-printed, pipe it " +
 			"through `jq -c .`")
 	default:
-		p.failf("the line is not valid JSON at byte %d, %.20q: %v", syntax.Offset,
-			line[max(syntax.Offset-1, 0):], syntax)
+		p.failf("the line is not valid JSON at byte %d, %.20q: %v", syntax.ByteOffset+1,
+			line[syntax.ByteOffset:], syntax.Err)
 	}
 }
 

@@ -83,19 +83,15 @@ func (p *importParser) parseLimit(limit rawJSON) {
 
 // column returns the elements of the optional array f[name]. That array runs parallel to items, and
 // must have the same length.
-func (p *importParser) column(f jsonFields, name, kind string, items jsonSequence) jsonSequence {
+func (p *importParser) column(f jsonFields, name, kind string, items rawJSON) *jsonSequence {
 	if f.get(name) == nil {
 		return nil
 	}
 	values := p.array(name, f.get(name))
-	for rest := values; ; {
-		if item, value := items.next(), rest.next(); item == nil || value == nil {
-			if item != nil || value != nil {
-				p.failf("%s must have one %s for each of items", name, kind)
-			}
-			return values
-		}
+	if values.length() != items.length() {
+		p.failf("%s must have one %s for each of items", name, kind)
 	}
+	return values.content()
 }
 
 func (p *importParser) parseDelayed(delayed rawJSON) {
