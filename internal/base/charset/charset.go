@@ -111,7 +111,8 @@ func (d *decoder) begin(src []byte) ([]byte, error) {
 }
 
 // exposeDamage overwrites with invalid bytes each U+FFFD in text that is not in units, the UTF-16
-// from which text was decoded.
+// from which text was decoded. Only the first damage is certain to be exposed, which is enough to
+// make the text invalid: the decoder may have replaced two units by one U+FFFD.
 func (d *decoder) exposeDamage(text, units []byte) {
 	for i, r := range string(text) {
 		if r == utf8.RuneError && !bytes.HasPrefix(units, d.replacement) {
