@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -115,8 +114,7 @@ func (e Explanation) Brief() string {
 	if e.Effect != NoEffect && e.Effect != FinalResult {
 		text += " " + e.Effect
 	}
-	return "## " + string(e.Code) + "\n\n" + words.WrapMarkdown("**"+head+".** "+text) + "\n" +
-		words.WrapMarkdown(e.Next)
+	return "## " + string(e.Code) + "\n\n**" + head + ".** " + text + "\n\n" + e.Next + "\n"
 }
 
 // FormatStatuses joins the row's statuses with a separator.

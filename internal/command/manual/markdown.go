@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"github.com/drystone-store/drystone/internal/base/words"
 )
 
 // minShared is the threshold for shared flags: if at least this many commands have an identical
@@ -32,7 +30,7 @@ func Markdown(root *cobra.Command) string {
 			fmt.Fprintf(&b, "\n### %s\n", c.Name())
 		}
 		usage := strings.TrimSuffix(c.UseLine(), " [flags]")
-		b.WriteString("\n" + words.WrapMarkdown("`"+usage+"`: "+escapeMarkdown(c.Short)+"."))
+		fmt.Fprintf(&b, "\n`%s`: %s.\n", usage, escapeMarkdown(c.Short))
 		var own strings.Builder
 		var names []string
 		for _, group := range localOptions(c) {
@@ -54,7 +52,7 @@ func Markdown(root *cobra.Command) string {
 			own.WriteString("\n" + strings.Join(items, ""))
 		}
 		if len(names) > 0 {
-			b.WriteString(words.WrapMarkdown("Takes " + strings.Join(names, ", ") + "."))
+			fmt.Fprintf(&b, "Takes %s.\n", strings.Join(names, ", "))
 		}
 		b.WriteString(own.String())
 	}
@@ -76,7 +74,7 @@ func descendants(c *cobra.Command) (all []*cobra.Command) {
 
 // item returns the option as an item of a Markdown list.
 func (o option) item() string {
-	return words.WrapMarkdown("* `" + o.synopsis + "`: " + escapeMarkdown(o.description))
+	return "* `" + o.synopsis + "`: " + escapeMarkdown(o.description) + "\n"
 }
 
 var escapeMarkdown = strings.NewReplacer(`\`, `\\`, "<", `\<`, "*", `\*`).Replace
