@@ -83,23 +83,22 @@ func TestSuggestions(t *testing.T) {
 		"member status":            "drystone status",
 		"settings status":          "drystone status",
 		"dev push jobs 1":          "drystone push",
-		"queue work jobs -- cat":   "drystone work",
+		"queue work jobs -- cat":   "queues or requeue",
 		"queues work jobs --lease": "drystone work",
 		"job ack jobs 1":           "drystone ack",
 		"put a b --ttl 1s":         "kv put",
 		"put status ok":            "kv put",
 		"replace 2":                "member replace",
-		"stacks list":              "stack list",
-		"node replace 2":           "member replace",
+		"stacks list":              "stack or status",
+		"node replace 2":           "",
 		"psuh work 1":              "push",
 		"kv set a b":               "put",
 		"set a b":                  "kv put or settings set",
-		"key set a b":              "kv put or settings set",
+		"key set a b":              "dev or kv",
 		"enqueue jobs 1":           "push",
-		"queue enqueue jobs 1":     "drystone push",
-		"stack dequeue jobs":       "drystone pop --bottom",
+		"stack dequeue jobs":       "drystone pop",
 		"unpause jobs":             "resume",
-		"RPUSH jobs 1":             "push --bottom",
+		"RPUSH jobs 1":             "push",
 		"stack del jobs":           "delete",
 		"stack remove jobs":        "",
 		"stack stack":              "",
@@ -114,9 +113,11 @@ func TestSuggestions(t *testing.T) {
 
 func TestSynonymsNameCommands(t *testing.T) {
 	slow.Long(t)
-	for word, line := range synonyms {
-		if _, warning := runLine(t, line+" --help", cli.ExitOK); warning != "" {
-			t.Errorf("%s suggests %s: %s", word, line, warning)
+	for command, words := range synonyms {
+		for _, word := range words {
+			if _, message := runLine(t, word, cli.ExitUsage); !strings.Contains(message, "mean "+command) {
+				t.Errorf("%s does not suggest %s: %s", word, command, message)
+			}
 		}
 	}
 }

@@ -41,14 +41,12 @@ var engines = cli.Engines{
 	},
 }
 
-// synonyms has the words of other queues and of Redis. By spelling alone, some of them resemble a
-// command with another effect: enqueue and requeue, or unpause and pause.
-var synonyms = map[string]string{
-	"enqueue": "push", "dequeue": "pop --bottom", "peek": "top", "consume": "work",
-	"retry": "requeue", "unpause": "resume", "throttle": "limit",
-	"lpush": "push", "rpush": "push --bottom", "lpop": "pop", "rpop": "pop --bottom",
-	"llen": "size", "lrange": "stack items",
-	"set": "kv put", "del": "kv delete",
+// synonyms has the words that other queues and Redis use for a command. By spelling alone, some of
+// them resemble a command with another effect: enqueue and requeue, or unpause and pause.
+var synonyms = map[string][]string{
+	"push": {"enqueue", "lpush", "rpush"}, "pop": {"dequeue", "lpop", "rpop"}, "top": {"peek"},
+	"work": {"consume"}, "requeue": {"retry"}, "resume": {"unpause"}, "limit": {"throttle"},
+	"size": {"llen"}, "stack items": {"lrange"}, "kv put": {"set"}, "kv delete": {"del"},
 }
 
 // app is the built-in store.
@@ -62,7 +60,6 @@ Use it with these commands, from Go or Python, or with any Redis client.`,
   drystone work mails -- cat     # run a command for each job
   drystone lock db -- ./migrate  # run a migration while holding a lock`,
 	Everyday: []string{"kv", "lock", "pop", "push", "status"},
-	Synonyms: synonyms,
 	Machine:  func(*slog.Logger) statemachine.Machine { return store.New() },
 	API:      storeapi.Application,
 	Routes:   storehttp.Routes,
@@ -105,6 +102,10 @@ func commands(g *cli.Globals) (all []*cobra.Command) {
 	group("look", newSimCommand(), newGeneralsCommand(),
 		newTortureCommand(), newCheckCommand(), newBenchCommand(g))
 	for _, c := range all {
+		c.SuggestFor = synonyms[c.Name()]
+		for _, sub := range c.Commands() {
+			sub.SuggestFor = synonyms[c.Name()+" "+sub.Name()]
+		}
 		completeNames(g, c)
 		if c.GroupID == "use" || c.GroupID == "queue" {
 			addQuotedFlag(c)

@@ -53,8 +53,6 @@ type App struct {
 	// Pipelines lets inspect --writes and --before treat each step as a write. Only the store has it.
 	Pipelines *Pipelines
 
-	// Synonyms maps a lower-case word that is not a command to the command to suggest for it.
-	Synonyms map[string]string
 	// Try lists the commands that the dev banner suggests, as pairs of label and command line. The
 	// word URL is replaced by a node's URL.
 	Try [][2]string

@@ -12,7 +12,7 @@ func NoArgs(c *cobra.Command, args []string) error {
 		return nil
 	}
 	f := Usagef("unexpected argument %q: this command takes no arguments", args[0])
-	f.Text += didYouMean(suggestTopLevel(c, args[0])) // `queues work` suggests the command work
+	f.Text += didYouMean(commandsCalled(c, args[0])) // `queues work` suggests the command work
 	if c.Flags().Lookup("prefix") != nil {
 		f.Next = "To select names by prefix, use --prefix."
 	}
@@ -40,10 +40,15 @@ func NounArgs(names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		err := ExactArgs(names...)(c, args)
 		if f, failed := err.(*Failure); failed && len(args) > len(names) {
-			f.Text += didYouMean(suggestTopLevel(c, args[0]))
+			f.Text += didYouMean(commandsCalled(c, args[0]))
 		}
 		return err
 	}
+}
+
+// takesArguments reports whether c has positional arguments, rather than subcommands or nothing.
+func takesArguments(c *cobra.Command) bool {
+	return !c.HasSubCommands() && strings.Contains(c.Use, " ")
 }
 
 // Parent turns c into a parent command, which fails with a usage error unless it is given a

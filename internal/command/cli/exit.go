@@ -70,7 +70,7 @@ var exclusiveFlags = regexp.MustCompile(`\[([^]]+)\] were all set$`)
 // formatParserError shortens an error of the command-line parser to one line, and adds a suggestion
 // where it has one.
 func formatParserError(s string, c *cobra.Command) string {
-	head, rest, _ := strings.Cut(s, "\n")
+	head, _, _ := strings.Cut(s, "\n")
 	if name, ok := strings.CutPrefix(head, "unknown flag: --"); ok && len(name) > 2 {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			if strings.HasPrefix(f.Name, name) || strings.HasPrefix(name, f.Name) {
@@ -91,17 +91,7 @@ func formatParserError(s string, c *cobra.Command) string {
 			" cannot be used together"
 	}
 	if strings.HasPrefix(head, "unknown command ") {
-		// "Did you mean this?" follows, one suggestion a line.
-		var similar []string
-		for line := range strings.Lines(rest) {
-			if name, ok := strings.CutPrefix(line, "\t"); ok {
-				similar = append(similar, strings.TrimSpace(name))
-			}
-		}
 		head, _, _ = strings.Cut(head, ` for "`)
-		if len(similar) > 0 {
-			head += "; did you mean " + strings.Join(similar, " or ") + "?"
-		}
 	}
 	return head
 }

@@ -33,7 +33,6 @@ Exit status:
   4  not found, or empty`),
 		Example: "  drystone dev                   # start a local cluster\n" +
 			strings.TrimRight(a.Example, "\n"),
-		Annotations:   synonymAnnotations(a.Synonyms),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args: func(c *cobra.Command, args []string) error {
