@@ -21,7 +21,7 @@ type devCommands struct {
 
 // devCommand returns the dev command.
 func devCommand(g *cli.Globals) *cobra.Command {
-	d := &devCommands{Globals: g, program: g.App.DevProgram()}
+	d := &devCommands{Globals: g, program: dev.Program{App: g.App}}
 	o, engines := &d.options, g.App.EngineChoices()
 	var detach bool
 	var readyFD int
@@ -70,13 +70,13 @@ every node. Each node logs to node-N/log; the log of its previous start is node-
 			})
 		},
 	}
-	c.PersistentFlags().StringVar(&o.Dir, "dir", d.program.DefaultDir(), "directory of the cluster")
+	c.PersistentFlags().StringVar(&o.Dir, "dir", g.App.DevDir(), "directory of the cluster")
 	cli.RefuseEmpty(c.PersistentFlags(), "dir")
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", 0, "number of nodes (default as in the previous run, or 3)")
 	f.IntVar(&o.Ports.Base, "base-port", 0, fmt.Sprintf("first port of node 1; its HTTP port is "+
 		"the next one (default as in the previous run, or %d)",
-		d.program.BasePort))
+		g.App.DevBasePort()))
 	f.IntVar(&o.Ports.Step, "port-step", 0,
 		"distance between the ports of consecutive nodes, at least 3 (default 10000 up to node 3, "+
 			"then 10; always 10 if a port would exceed 65535)")

@@ -17,6 +17,7 @@ func TestTransitiveImports(t *testing.T) {
 	for pkg, banned := range map[string][]string{
 		".":                              {internal + "store"},
 		"./drystonetest":                 {internal + "store"},
+		"./internal/command/cli":         {internal + "command/dev"},
 		"./internal/gateway":             {"net/http", internal + "store"},
 		"./internal/protocol/web":        {internal + "store"},
 		"./internal/store/...":           {"net", internal + "gateway"},

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"log/slog"
+	"os"
 	"strings"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -105,13 +106,22 @@ func (a *App) Rebrand(text string) string {
 // StopTimeout is how long a graceful stop waits for the requests in progress.
 const StopTimeout = 10 * time.Second
 
-// DevProgram returns the description of the application that package dev needs.
-func (a *App) DevProgram() dev.Program {
-	return dev.Program{
-		Name: a.Name, BasePort: a.port() - 1, StopTimeout: StopTimeout, Examples: a.Try,
-		RESP: a.RESP != nil, ContainerDir: a.containerDevDir(),
+// DevDir returns the directory of the dev cluster if --dir is not given. That is NAME-data, such as
+// drystone-data. In a container it is ContainerDevDir, unless NAME-data exists because the user has
+// mounted it.
+func (a *App) DevDir() string {
+	usual := a.Name + "-data"
+	if _, err := os.Stat(usual); err != nil && a.ContainerDevDir() != "" {
+		return a.ContainerDevDir()
 	}
+	return usual
 }
+
+// DevBasePort returns the default peer port of node 1 of a dev cluster.
+func (a *App) DevBasePort() int { return a.port() - 1 }
+
+// DevEndpoints returns the HTTP URLs of the dev cluster in DevDir, or those of a new one.
+func (a *App) DevEndpoints() []string { return devlayout.Endpoints(a.DevDir(), a.DevBasePort()) }
 
 // Pipelines takes apart the commands that hold several independent steps.
 type Pipelines struct {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 )
 
 // The retry command is the original command line plus its idempotency key. Building it must tell
@@ -169,10 +169,10 @@ func TestNoClusterHere(t *testing.T) {
 			t.Errorf("%q, %s: %s", g.Endpoints, code, got)
 		}
 	}
-	if err := os.Mkdir(app.DevProgram().DefaultDir(), 0o700); err != nil {
+	if err := os.Mkdir(app.DevDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := (&dev.Layout{}).Write(app.DevProgram().DefaultDir()); err != nil {
+	if err := (&devlayout.Layout{}).Write(app.DevDir()); err != nil {
 		t.Fatal(err)
 	}
 	got := refused(&Globals{App: app}, client.CodeUnreachable)

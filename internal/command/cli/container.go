@@ -16,9 +16,9 @@ func (a *App) InContainer() bool {
 	return is
 }
 
-// containerDevDir returns a directory for a dev cluster in the image's volume, because the image's
+// ContainerDevDir returns a directory for a dev cluster in the image's volume, because the image's
 // working directory is not writable. It returns "" outside a container.
-func (a *App) containerDevDir() string {
+func (a *App) ContainerDevDir() string {
 	volume := os.Getenv(a.Env("dir"))
 	if !a.InContainer() || volume == "" {
 		return ""

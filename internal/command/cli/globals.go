@@ -9,7 +9,7 @@ import (
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
-	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
 	"github.com/drystone-store/drystone/internal/gateway/auth/certs"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
@@ -104,7 +104,7 @@ func (g *Globals) Servers() []string {
 	if len(g.Endpoints) > 0 {
 		return g.Endpoints
 	}
-	urls := g.App.DevProgram().Endpoints()
+	urls := g.App.DevEndpoints()
 	if g.TLS.Enabled() {
 		for i, url := range urls {
 			urls[i] = g.TLS.withScheme(strings.TrimPrefix(url, "http://"))
@@ -120,7 +120,7 @@ func (g *Globals) noDevClusterNotice() string {
 	if len(g.Endpoints) > 0 || g.TLS.Enabled() { // a dev cluster has no TLS
 		return ""
 	}
-	switch r, err := dev.ReadLayout(g.App.DevProgram().DefaultDir()); {
+	switch r, err := devlayout.Read(g.App.DevDir()); {
 	case err != nil || r != nil && r.PID != 0:
 		return ""
 	case r != nil:

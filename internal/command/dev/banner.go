@@ -23,14 +23,14 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 	fmt.Fprintf(&b, "%s: %s up after %d ms; data in %s\n\n", name,
 		words.Plural(len(nodes), "node"), elapsed.Milliseconds(), s.dir)
 	for _, n := range nodes {
-		fmt.Fprintf(&b, "  node %-3d %s\n", n.ID, n.url())
+		fmt.Fprintf(&b, "  node %-3d %s\n", n.ID, n.URL())
 	}
 	line := func(label, text string) { fmt.Fprintf(&b, "  %-11s %s\n", label, text) }
 	b.WriteByte('\n')
 	line("dashboard", url+"/   in a browser")
 	line("lessons", url+"/#lesson=first   New to Raft? Start here")
 	line("status", url+"/v1/status")
-	for _, example := range s.program.Examples {
+	for _, example := range s.program.Try {
 		command := strings.ReplaceAll(example[1], "URL", url)
 		// Without --endpoints, client commands connect to the cluster in the default directory. A
 		// cluster in any other directory needs the flag.
@@ -50,7 +50,7 @@ func (s *supervisor) banner(elapsed time.Duration, url string) string {
 		name, nodes[len(nodes)-1].ID, dirFlag))
 	line("processes", name+" dev status"+dirFlag)
 	line("stop", ctrlCHint+name+" dev down"+dirFlag)
-	if s.program.ContainerDir != "" {
+	if s.program.ContainerDevDir() != "" {
 		fmt.Fprintf(&b, "\n  Run %s in this container: docker exec CONTAINER %[1]s status\n", name)
 	} else if _, err := exec.LookPath(name); err != nil {
 		fmt.Fprintf(&b, "\n  %s is not on your PATH. Run it as you ran dev, or `go install` it.\n", name)

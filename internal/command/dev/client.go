@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
@@ -76,7 +77,7 @@ func (c *Client) Down(ctx context.Context) error {
 	if err := c.call(ctx, http.MethodPost, "/down", &struct{}{}); err != nil {
 		return err
 	}
-	timeout := time.NewTimer(c.program.StopTimeout + 5*time.Second)
+	timeout := time.NewTimer(cli.StopTimeout + 5*time.Second)
 	defer timeout.Stop()
 	poll := time.NewTicker(20 * time.Millisecond)
 	defer poll.Stop()
@@ -123,7 +124,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 			continue
 		}
 		wg.Go(func() {
-			if s, err := httpclient.Status(ctx, n.url(), anonymous); err == nil {
+			if s, err := httpclient.Status(ctx, n.URL(), anonymous); err == nil {
 				n.Role, n.Health, n.Reason = s.Role, s.Health, s.Reason
 			} else if errors.Is(err, httpclient.ErrUnauthenticated) {
 				n.Reason = "requires a token"

@@ -144,7 +144,7 @@ func (s *supervisor) findLeader(ctx context.Context) (leader *node) {
 		if n.info().State != stateRunning {
 			continue
 		}
-		status, err := httpclient.Status(ctx, n.spec.url(), anonymous)
+		status, err := httpclient.Status(ctx, n.spec.URL(), anonymous)
 		if err == nil && status.LeaderID == n.spec.ID && status.Term > term {
 			leader, term = n, status.Term
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
 
@@ -48,7 +49,7 @@ func (p Program) findSupervisorWithoutSocket(dir string) int {
 		unlock()
 		return 0
 	}
-	layout, err := ReadLayout(dir)
+	layout, err := devlayout.Read(dir)
 	if err != nil || layout == nil {
 		return 0
 	}

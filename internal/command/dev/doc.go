@@ -6,7 +6,7 @@
 //
 // The cluster's directory contains:
 //
-//	dev.json      the Layout: nodes, ports and Raft engine, which the next `dev` reuses
+//	dev.json      the nodes, ports and Raft engine, which the next `dev` reuses (package devlayout)
 //	dev.lock      locked while a supervisor is running
 //	dev.sock      the control socket; if it cannot be here, dev.sock.path records its folder
 //	dev.log       the output of a detached supervisor

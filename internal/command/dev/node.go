@@ -15,6 +15,8 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
@@ -36,7 +38,7 @@ const leaderTimeout = 1500 * time.Millisecond
 // node starts, signals and monitors the child process of one cluster node, across restarts.
 type node struct {
 	program    Program
-	spec       NodeSpec
+	spec       devlayout.NodeSpec
 	clusterDir string
 	args       []string
 	starter    process.Starter
@@ -56,7 +58,7 @@ type node struct {
 
 // NodeInfo is the state of a node's process.
 type NodeInfo struct {
-	NodeSpec
+	devlayout.NodeSpec
 	State  string `json:"state"`
 	PID    int    `json:"pid,omitempty"`    // 0 if the process has exited
 	Detail string `json:"detail,omitempty"` // how the process exited
@@ -198,7 +200,7 @@ func (n *node) terminate(state string) error {
 	if state == stateKilled {
 		return n.signalError(p.Kill())
 	}
-	timeout := n.program.StopTimeout + 2*time.Second
+	timeout := cli.StopTimeout + 2*time.Second
 	killed, err := p.Stop(timeout)
 	if killed {
 		fmt.Fprintf(n.console, "node %d did not stop within %v and was killed\n", n.spec.ID, timeout)
@@ -243,7 +245,7 @@ func (n *node) notRunningError() error {
 // awaitServing waits until the node responds over HTTP and has loaded its data, or exits. It waits
 // for at most StopTimeout; a node that is still loading then is not an error.
 func (n *node) awaitServing(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.program.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cli.StopTimeout)
 	defer cancel()
 	n.mu.Lock()
 	exited := n.process.Done()
@@ -251,7 +253,7 @@ func (n *node) awaitServing(ctx context.Context) error {
 	poll := time.NewTicker(10 * time.Millisecond)
 	defer poll.Stop()
 	for loading := false; ; {
-		if s, err := httpclient.Status(ctx, n.spec.url(), anonymous); err == nil {
+		if s, err := httpclient.Status(ctx, n.spec.URL(), anonymous); err == nil {
 			if loading = s.Loads(); !loading {
 				return nil
 			}
@@ -277,7 +279,7 @@ func (n *node) awaitServing(ctx context.Context) error {
 // that is too old for the log starts normally, and exits only when it applies the entries. The
 // restart must then stop, and not go on to the next node.
 func (n *node) awaitCatchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.program.StopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cli.StopTimeout)
 	defer cancel()
 	for start, poll := time.Now(), time.Tick(10*time.Millisecond); ctx.Err() == nil; <-poll {
 		if state := n.info().State; state == stateExited {
@@ -285,7 +287,7 @@ func (n *node) awaitCatchUp(ctx context.Context) error {
 		} else if state != stateRunning || n.ready(ctx) {
 			break
 		}
-		s, err := httpclient.Status(ctx, n.spec.url(), anonymous)
+		s, err := httpclient.Status(ctx, n.spec.URL(), anonymous)
 		if err == nil && s.LeaderID == 0 && s.Health != api.HealthNeedsUpgrade &&
 			time.Since(start) > leaderTimeout {
 			break
@@ -311,7 +313,7 @@ func (n *node) startError() error {
 
 // ready reports whether the node passes its readiness check.
 func (n *node) ready(ctx context.Context) bool {
-	reply, err := httpclient.Do(ctx, http.MethodGet, n.spec.url()+"/readyz", anonymous, nil)
+	reply, err := httpclient.Do(ctx, http.MethodGet, n.spec.URL()+"/readyz", anonymous, nil)
 	if err != nil {
 		return false
 	}

@@ -7,44 +7,23 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
-	"time"
 
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/storage/disk"
 )
 
-// Program describes the binary whose nodes the cluster runs: drystone, or a service built on it.
-type Program struct {
-	Name        string        // name of the command, such as "drystone"
-	BasePort    int           // default peer port of node 1
-	StopTimeout time.Duration // how long a node may take to stop gracefully
-	RESP        bool          // whether the nodes can serve the Redis protocol
+const lockFile = "dev.lock"
 
-	// ContainerDir is the default directory of the cluster if the program runs in a container. It lies
-	// in the container's volume. It is "" outside a container.
-	ContainerDir string
-
-	// Examples lists the sample commands that `dev` prints at startup, each as {label, command}.
-	// "URL" in a command is replaced by the URL of a node.
-	Examples [][2]string
-}
-
-// DefaultDir returns the directory of the cluster if --dir is not given. That is NAME-data, such as
-// drystone-data. In a container it is ContainerDir, unless NAME-data exists because the user has
-// mounted it.
-func (p Program) DefaultDir() string {
-	usual := p.Name + "-data"
-	if _, err := os.Stat(usual); err != nil && p.ContainerDir != "" {
-		return p.ContainerDir
-	}
-	return usual
-}
+// Program is the binary whose nodes the cluster runs: drystone, or a service built on it.
+type Program struct{ *cli.App }
 
 // dirFlag returns " --dir DIR", to append to a command that a message suggests. It returns "" if
 // dir is the default directory.
 func (p Program) dirFlag(dir string) string {
-	if defaultDir, err := filepath.Abs(p.DefaultDir()); err == nil && defaultDir == dir {
+	if defaultDir, err := filepath.Abs(p.DevDir()); err == nil && defaultDir == dir {
 		return ""
 	}
 	return " --dir " + words.Shell(dir)
@@ -85,7 +64,7 @@ func (p Program) lock(dir string) (unlock func(), err error) {
 			return nil, failure.File(dir, path, err)
 		}
 		owner := "another process"
-		if l, err := ReadLayout(dir); err == nil && l != nil && l.PID != 0 {
+		if l, err := devlayout.Read(dir); err == nil && l != nil && l.PID != 0 {
 			owner = fmt.Sprintf("process %d", l.PID)
 		}
 		return nil, failure.New("a dev cluster is already running in %s (%s)", dir, owner).

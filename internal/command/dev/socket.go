@@ -11,6 +11,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/input"
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
@@ -62,7 +63,7 @@ func socketPath(folder string) (path string, release func(), err error) {
 // dir may be a copy of another cluster's directory, or another user may have created a folder of
 // that name since a reboot.
 func recordedFolder(dir string) (folder string, ok bool) {
-	record, err := input.ReadFile(filepath.Join(dir, socketRecordFile), maxRecordBytes)
+	record, err := input.ReadFile(filepath.Join(dir, socketRecordFile), devlayout.MaxRecordBytes)
 	if err != nil {
 		return "", false
 	}

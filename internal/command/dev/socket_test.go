@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 )
 
 func check(t *testing.T, err error) {
@@ -126,12 +129,12 @@ func TestSocketSurvivesALateCloseOfItsPredecessor(t *testing.T) {
 }
 
 func TestSocketThatIsCleanedUpIsReported(t *testing.T) {
-	var p Program
+	p := Program{&cli.App{}}
 	dir := dirWithoutSockets(t)
 	unlock, err := p.lock(dir)
 	check(t, err)
 	mustListen(t, dir)
-	check(t, (&Layout{PID: 4711}).Write(dir))
+	check(t, (&devlayout.Layout{PID: 4711}).Write(dir))
 	folder, _ := recordedFolder(dir)
 	removeFolder(folder)
 	if err := p.notRunningError(dir); !strings.Contains(err.Error(), "control socket is gone") {

@@ -19,6 +19,7 @@ import (
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/bind"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
 	"github.com/drystone-store/drystone/internal/command/logqueue"
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -31,7 +32,7 @@ import (
 type Options struct {
 	Dir       string
 	Nodes     int // 0 keeps an existing cluster's size; a new cluster gets 3 nodes
-	Ports     Ports
+	Ports     devlayout.Ports
 	Engine    string   // "" keeps an existing cluster's engine; a new cluster gets native
 	Reset     bool     // delete the existing cluster's data before starting
 	Record    string   // file to record the cluster's events to; "" records nothing
@@ -44,7 +45,7 @@ type Options struct {
 type supervisor struct {
 	program Program
 	dir     string // absolute path of the cluster's directory
-	layout  *Layout
+	layout  *devlayout.Layout
 	nodes   []*node
 	resp    map[uint64]string // each node's address for the Redis protocol, by node ID
 	console io.Writer         // output for the user; writes never block, even on a suspended terminal
@@ -94,23 +95,23 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 // prepareLayout returns the layout with which to start the cluster, from the options and the layout
 // stored in dir. If o.Reset is set, it deletes the cluster's data; the deleted cluster's size,
 // ports and engine still apply unless the options override them.
-func (p Program) prepareLayout(dir string, o Options) (*Layout, error) {
-	old, err := ReadLayout(dir)
+func (p Program) prepareLayout(dir string, o Options) (*devlayout.Layout, error) {
+	old, err := devlayout.Read(dir)
 	if o.Reset {
 		if old != nil {
 			o.Nodes, o.Engine = cmp.Or(o.Nodes, len(old.Nodes)), cmp.Or(o.Engine, old.Engine)
-			o.Ports = Ports{cmp.Or(o.Ports.Base, old.Base), cmp.Or(o.Ports.Step, old.Step)}
+			o.Ports.Base, o.Ports.Step = cmp.Or(o.Ports.Base, old.Base), cmp.Or(o.Ports.Step, old.Step)
 		}
-		old, err = nil, removeCluster(dir)
+		old, err = nil, devlayout.RemoveCluster(dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	layout, err := planLayout(dir, o.Nodes, o.Ports, p.BasePort, old)
+	layout, err := devlayout.Plan(dir, o.Nodes, o.Ports, p.DevBasePort(), old)
 	if err != nil {
 		return nil, err
 	}
-	return layout, layout.chooseEngine(dir, o.Engine, old)
+	return layout, layout.ChooseEngine(dir, o.Engine, old)
 }
 
 func (s *supervisor) run(o Options, ready func(string)) error {
@@ -175,7 +176,7 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 		} {
 			l, err := bind.Listen(ctx, p.purpose, p.address, notify)
 			if err != nil {
-				return s.layout.suggestBasePort(err)
+				return s.layout.SuggestBasePort(err)
 			}
 			l.Close()
 		}
@@ -187,13 +188,13 @@ func (s *supervisor) probePorts(ctx context.Context) error {
 // unless that port is in use. It assigns no ports if nodeFlags already contains --resp.
 func (s *supervisor) findRESPPorts(nodeFlags []string) {
 	s.resp = map[uint64]string{}
-	if !s.program.RESP || slices.ContainsFunc(nodeFlags, func(flag string) bool {
+	if s.program.RESP == nil || slices.ContainsFunc(nodeFlags, func(flag string) bool {
 		return flag == "--resp" || strings.HasPrefix(flag, "--resp=")
 	}) {
 		return
 	}
 	for _, spec := range s.layout.Nodes {
-		address := s.layout.respAddress(spec)
+		address := s.layout.RESPAddress(spec)
 		if address == "" {
 			continue
 		}
@@ -221,9 +222,9 @@ func (s *supervisor) listenAddress(address string) string {
 // serveArgs returns the command line of a node. The node advertises loopback addresses even with
 // --insecure-bind. If it runs in a container, they work both inside the container and on its host,
 // provided that the host publishes the ports under the same numbers.
-func (s *supervisor) serveArgs(spec NodeSpec, extra []string) []string {
+func (s *supervisor) serveArgs(spec devlayout.NodeSpec, extra []string) []string {
 	args := []string{
-		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.clusterFlag(),
+		"serve", "--id", strconv.FormatUint(spec.ID, 10), "--cluster", s.layout.ClusterFlag(),
 		"--peer", spec.Peer, "--http", s.listenAddress(spec.HTTP), "--dir", spec.Dir,
 		"--engine", s.layout.Engine, "--enable-faults", "--dev", s.dir,
 	}
@@ -294,7 +295,7 @@ func (s *supervisor) awaitReady(ctx context.Context, ready func(string)) {
 				if wg.Wait(); ctx.Err() != nil {
 					return
 				}
-				ready(s.banner(time.Since(start), s.firstMemberURL(ctx, n.spec.url())))
+				ready(s.banner(time.Since(start), s.firstMemberURL(ctx, n.spec.URL())))
 				return
 			}
 		}
@@ -344,7 +345,7 @@ func (s *supervisor) firstMemberURL(ctx context.Context, readyURL string) string
 	for _, n := range s.nodes {
 		sameID := func(m api.MemberStatus) bool { return m.ID == n.spec.ID }
 		if slices.ContainsFunc(status.Members, sameID) {
-			return n.spec.url()
+			return n.spec.URL()
 		}
 	}
 	return readyURL

@@ -121,7 +121,7 @@ func probeLocalNode(ctx context.Context, g *cli.Globals, flags *pflag.FlagSet) (
 		return readiness{}, err
 	}
 	setting := func(name string) string { return flags.Lookup(name).Value.String() }
-	endpoint := g.App.DevProgram().Endpoints()[0]
+	endpoint := g.App.DevEndpoints()[0]
 	if from.rank("http") > from.rank("port") {
 		endpoint = setting("http")
 	} else if from.rank("port") > 0 {

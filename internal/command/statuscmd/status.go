@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/command/dev"
+	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/gateway/clusterview"
 )
 
@@ -68,11 +68,12 @@ A non-voter that is slow, full or down is only a warning.`,
 
 // isDev reports whether all nodes belong to the dev cluster of the current directory.
 func (o *ClusterView) isDev(a *cli.App) bool {
-	r, err := dev.ReadLayout(a.DevProgram().DefaultDir())
+	r, err := devlayout.Read(a.DevDir())
 	if err != nil || r == nil || r.PID == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(o.Nodes, func(n NodeView) bool {
-		return !slices.ContainsFunc(r.Nodes, func(s dev.NodeSpec) bool { return s.HTTP == n.HTTP })
+		isSame := func(s devlayout.NodeSpec) bool { return s.HTTP == n.HTTP }
+		return !slices.ContainsFunc(r.Nodes, isSame)
 	})
 }

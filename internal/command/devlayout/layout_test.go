@@ -1,4 +1,4 @@
-package dev
+package devlayout
 
 import (
 	"encoding/json"
@@ -43,24 +43,24 @@ func TestPlaceNodes(t *testing.T) {
 }
 
 func TestPlanLayoutResumes(t *testing.T) {
-	old, err := planLayout("d", 5, Ports{Base: 20000}, 12379, nil)
+	old, err := Plan("d", 5, Ports{Base: 20000}, 12379, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := planLayout("d", 0, Ports{}, 12379, old)
+	again, err := Plan("d", 0, Ports{}, 12379, old)
 	if err != nil || len(again.Nodes) != 5 || again.Base != 20000 {
 		t.Errorf("resumed as %+v (%v)", again, err)
 	}
 	old.Nodes[4].Peer, old.Nodes[4].HTTP = "127.0.0.1:60000", "127.0.0.1:60001" // an older rule
-	again, err = planLayout("d", 0, Ports{Base: 20000}, 12379, old)
+	again, err = Plan("d", 0, Ports{Base: 20000}, 12379, old)
 	if err != nil || again.Nodes[4] != old.Nodes[4] {
 		t.Errorf("the ports of the last node became %+v (%v)", again, err)
 	}
-	moved, err := planLayout("d", 5, Ports{Base: 30}, 12379, old)
+	moved, err := Plan("d", 5, Ports{Base: 30}, 12379, old)
 	if err != nil || moved.Nodes[0].Peer != "127.0.0.1:30" || moved.Nodes[4].Dir != old.Nodes[4].Dir {
 		t.Errorf("moved to %+v (%v)", moved, err)
 	}
-	if p, err := planLayout("d", 3, Ports{}, 12379, old); err == nil {
+	if p, err := Plan("d", 3, Ports{}, 12379, old); err == nil {
 		t.Errorf("five nodes became %+v", p)
 	}
 }
@@ -81,7 +81,7 @@ func TestChooseEngine(t *testing.T) {
 		{"", &Layout{Nodes: specs}, "native"},
 	} {
 		r := &Layout{}
-		err := r.chooseEngine("d", c.requested, c.old)
+		err := r.ChooseEngine("d", c.requested, c.old)
 		if (err == nil) != (c.want != "") || err == nil && r.Engine != c.want {
 			t.Errorf("requested %q after %+v: %q, %v", c.requested, c.old, r.Engine, err)
 		}
@@ -102,7 +102,7 @@ func FuzzLayout(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := ReadLayout(dir)
+		r, err := Read(dir)
 		if err != nil {
 			var bad *failure.Error
 			if !errors.As(err, &bad) || bad.Text == "" || bad.Next == "" {
@@ -113,13 +113,13 @@ func FuzzLayout(f *testing.F) {
 		if err := r.Write(dir); err != nil {
 			t.Fatal(err)
 		}
-		again, err := ReadLayout(dir)
+		again, err := Read(dir)
 		a, _ := json.Marshal(r)
 		b, _ := json.Marshal(again)
 		if err != nil || string(a) != string(b) {
 			t.Errorf("%s becomes %s, %v", a, b, err)
 		}
-		if plan, err := planLayout(dir, 0, Ports{}, 12379, r); err == nil && len(plan.Nodes) == 0 {
+		if plan, err := Plan(dir, 0, Ports{}, 12379, r); err == nil && len(plan.Nodes) == 0 {
 			t.Errorf("%s leads to no nodes", a)
 		}
 	})
@@ -133,9 +133,13 @@ func TestRemoveClusterTakesItsPathLiterally(t *testing.T) {
 			"shop2/node-1": true,
 		}
 		for path := range remains {
-			check(t, os.MkdirAll(filepath.Join(root, path), 0o700))
+			if err := os.MkdirAll(filepath.Join(root, path), 0o700); err != nil {
+				t.Fatal(err)
+			}
 		}
-		check(t, removeCluster(filepath.Join(root, own)))
+		if err := RemoveCluster(filepath.Join(root, own)); err != nil {
+			t.Fatal(err)
+		}
 		for path, want := range remains {
 			if _, err := os.Stat(filepath.Join(root, path)); (err == nil) != want {
 				t.Errorf("after a reset of %s, %s exists: %v", own, path, err == nil)

@@ -1,4 +1,7 @@
-package dev
+// Package devlayout assigns ports and directories to the nodes of a dev cluster, and stores them in
+// the cluster's directory. Package dev runs the nodes, and client commands take their default
+// endpoints from the layout.
+package devlayout
 
 import (
 	"cmp"
@@ -24,7 +27,6 @@ import (
 const (
 	defaultNodes = 3
 	layoutFile   = "dev.json"
-	lockFile     = "dev.lock"
 )
 
 // Layout describes the nodes of a dev cluster, and is stored in dev.json. The next `dev` in that
@@ -46,7 +48,8 @@ type NodeSpec struct {
 	Log  string `json:"log"`
 }
 
-func (n NodeSpec) url() string { return "http://" + n.HTTP }
+// URL returns the address of the node's HTTP port as a URL.
+func (n NodeSpec) URL() string { return "http://" + n.HTTP }
 
 // Ports holds the values of --base-port and --port-step. A zero field means that the flag was not
 // given: the value stored in dev.json applies, or the default for a new cluster.
@@ -99,10 +102,10 @@ func placeNodes(dir string, n int, ports Ports) ([]NodeSpec, error) {
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// planLayout returns the layout with which to start the cluster. old is the layout stored in dir,
+// Plan returns the layout with which to start the cluster. old is the layout stored in dir,
 // or nil for a new cluster. It is an error to request a different number of nodes than old has.
 // defaultBase is the base port if neither ports nor old sets one.
-func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout) (*Layout, error) {
+func Plan(dir string, nodes int, ports Ports, defaultBase int, old *Layout) (*Layout, error) {
 	if old != nil && len(old.Nodes) > 0 {
 		switch {
 		case nodes == 0:
@@ -128,9 +131,9 @@ func planLayout(dir string, nodes int, ports Ports, defaultBase int, old *Layout
 	return &Layout{Base: ports.Base, Step: ports.Step, Nodes: specs}, nil
 }
 
-// chooseEngine sets l.Engine, the Raft implementation of the nodes. An existing cluster, described
+// ChooseEngine sets l.Engine, the Raft implementation of the nodes. An existing cluster, described
 // by old, keeps its engine, so it is an error to request a different engine.
-func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
+func (l *Layout) ChooseEngine(dir, requested string, old *Layout) error {
 	l.Engine = requested
 	if old != nil && len(old.Nodes) > 0 {
 		l.Engine = old.Engine
@@ -144,13 +147,13 @@ func (l *Layout) chooseEngine(dir, requested string, old *Layout) error {
 	return nil
 }
 
-// maxRecordBytes limits the files in which a dev cluster records its nodes and its socket.
-const maxRecordBytes = 1 << 20
+// MaxRecordBytes limits the files in which a dev cluster records its nodes and its socket.
+const MaxRecordBytes = 1 << 20
 
-// ReadLayout reads the layout in a cluster's directory. It returns nil if there is none.
-func ReadLayout(dir string) (*Layout, error) {
+// Read reads the layout in a cluster's directory. It returns nil if there is none.
+func Read(dir string) (*Layout, error) {
 	path := filepath.Join(dir, layoutFile)
-	text, err := input.ReadFile(path, maxRecordBytes)
+	text, err := input.ReadFile(path, MaxRecordBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -181,24 +184,24 @@ func (l *Layout) Write(dir string) error {
 	return nil
 }
 
-// Endpoints returns the HTTP URLs of the nodes of the dev cluster in the default directory. If
-// there is no such cluster, it returns the URLs that a new cluster would have by default.
-func (p Program) Endpoints() (urls []string) {
-	l, err := ReadLayout(p.DefaultDir())
+// Endpoints returns the HTTP URLs of the nodes of the dev cluster in dir. If there is no such
+// cluster, it returns the URLs that a new cluster would have with the base port defaultBase.
+func Endpoints(dir string, defaultBase int) (urls []string) {
+	l, err := Read(dir)
 	if err != nil || l == nil || len(l.Nodes) == 0 {
-		if l, err = planLayout("", defaultNodes, Ports{}, p.BasePort, nil); err != nil {
+		if l, err = Plan("", defaultNodes, Ports{}, defaultBase, nil); err != nil {
 			return nil
 		}
 	}
 	for _, n := range l.Nodes {
-		urls = append(urls, n.url())
+		urls = append(urls, n.URL())
 	}
 	return urls
 }
 
-// respAddress returns the address on which a node serves the Redis protocol: the port after its
+// RESPAddress returns the address on which a node serves the Redis protocol: the port after its
 // HTTP port. It returns "" if a node already uses that port for peers or HTTP.
-func (l *Layout) respAddress(n NodeSpec) string {
+func (l *Layout) RESPAddress(n NodeSpec) string {
 	http, err := netip.ParseAddrPort(n.HTTP)
 	address := loopback(int(http.Port()) + 1)
 	if err != nil || slices.ContainsFunc(l.Nodes, func(other NodeSpec) bool {
@@ -209,8 +212,8 @@ func (l *Layout) respAddress(n NodeSpec) string {
 	return address
 }
 
-// clusterFlag returns the value of --cluster for the nodes.
-func (l *Layout) clusterFlag() string {
+// ClusterFlag returns the value of --cluster for the nodes.
+func (l *Layout) ClusterFlag() string {
 	var members []string
 	for _, n := range l.Nodes {
 		members = append(members, fmt.Sprintf("%d=%s", n.ID, n.Peer))
@@ -221,8 +224,8 @@ func (l *Layout) clusterFlag() string {
 // nodeHome matches the name of a node's directory, and not that of a copy such as node-1.saved.
 var nodeHome = regexp.MustCompile(`^node-[0-9]+$`)
 
-// removeCluster removes the layout and the nodes' directories, and leaves other files alone.
-func removeCluster(dir string) error {
+// RemoveCluster removes the layout and the nodes' directories, and leaves other files alone.
+func RemoveCluster(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return failure.File(dir, dir, err)
@@ -242,9 +245,9 @@ func removeCluster(dir string) error {
 	return nil
 }
 
-// suggestBasePort extends a "port is in use" error with advice: a --base-port at which all of the
+// SuggestBasePort extends a "port is in use" error with advice: a --base-port at which all of the
 // cluster's ports are free. The usual cause of that error is a second dev cluster on the machine.
-func (l *Layout) suggestBasePort(err error) error {
+func (l *Layout) SuggestBasePort(err error) error {
 	const step, attempts = 10, 200
 	var f *failure.Error
 	if !errors.As(err, &f) {
