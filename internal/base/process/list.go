@@ -25,6 +25,7 @@ func Instances() (found []Instance) {
 		if err != nil || mounts != ownMounts || filepath.Base(dir) == self {
 			continue
 		}
+		// procfs's CmdLine would drop empty arguments at the end, as in `serve --resp ""`.
 		line, _ := os.ReadFile(dir + "/cmdline") // empty if the process has exited
 		args := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
 		if filepath.Base(args[0]) == filepath.Base(os.Args[0]) {

@@ -15,6 +15,7 @@ type mount struct {
 }
 
 // groupLimit returns the lowest memory limit of the process's control group and its ancestors.
+// The library automemlimit cannot replace it, because that ignores memory.high.
 func groupLimit(root fs.FS) int64 {
 	limit := int64(unlimited)
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
