@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -46,12 +47,7 @@ func awaitBackupRetry(ctx context.Context, refusal *Error) bool {
 	if !isTransient || !hasDeadline || time.Until(deadline) < 2*backupBackoff {
 		return false
 	}
-	select {
-	case <-time.After(backupBackoff):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return ctxtime.Sleep(ctx, backupBackoff)
 }
 
 // tryBackup returns a refusal if the backup cannot begin, and otherwise the error of writing it.

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 func healthy(*http.Request) *http.Response { return told(200, `{"size":1,"index":5}`) }
@@ -31,7 +33,7 @@ func threeNodes(health string, first func(*http.Request) *http.Response) hosts {
 func TestOneEndpointLeavesTimeForOthers(t *testing.T) {
 	atItsDeadline := func(r *http.Request) *http.Response {
 		d, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
-		sleep(r.Context(), d)
+		ctxtime.Sleep(r.Context(), d)
 		return told(503, `{"code":"no_leader","outcome":"not_applied","retry_safe":true}`)
 	}
 	for name, first := range map[string]func(*http.Request) *http.Response{

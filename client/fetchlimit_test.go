@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // slowBody is the body of a response on a link of 3 Mbit/s.
@@ -20,7 +22,7 @@ type slowBody struct {
 
 func (b slowBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p[:min(len(p), 16<<10)])
-	sleep(b.ctx, time.Duration(n)*time.Second/375_000)
+	ctxtime.Sleep(b.ctx, time.Duration(n)*time.Second/375_000)
 	if b.ctx.Err() != nil {
 		return 0, b.ctx.Err()
 	}
@@ -44,7 +46,7 @@ func (q *slowQueue) respond(r *http.Request) *http.Response {
 	}
 	items := q.reserve(count)
 	if len(items) == 0 && steps == "reserve" {
-		sleep(r.Context(), time.Second)
+		ctxtime.Sleep(r.Context(), time.Second)
 	}
 	response := itemsResponse(r, items)
 	response.Body = slowBody{response.Body, r.Context()}

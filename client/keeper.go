@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // MinTTL is the shortest lease of Work, and the shortest TTL of Lock. To outlast a failover, either
@@ -132,9 +134,7 @@ func (k *keeper) renewUntilLost(ctx context.Context) error {
 // awaitRenewal waits until a renewal is due. It returns false if ctx ends first.
 func (k *keeper) awaitRenewal(ctx context.Context) bool {
 	for left := time.Until(k.renewalTime()); left > 0; left = time.Until(k.renewalTime()) {
-		select {
-		case <-time.After(min(left, suspensionCheck)):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, min(left, suspensionCheck)) {
 			return false
 		}
 	}

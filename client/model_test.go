@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -140,9 +141,6 @@ func upTo(r *rand.Rand, limit time.Duration) time.Duration {
 
 // sleepOrEnd returns after d, or with an error as soon as ctx ends.
 func sleepOrEnd(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, d)
 	return ctx.Err()
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // withoutHooks is a transport that calls no hook of package httptrace. It answers for the status
@@ -88,7 +90,7 @@ func TestOwnTransportPanicsInTheCaller(t *testing.T) {
 // refusesAtItsTimeout is a node without a leader.
 func refusesAtItsTimeout(r *http.Request) *http.Response {
 	timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
-	sleep(r.Context(), timeout)
+	ctxtime.Sleep(r.Context(), timeout)
 	if r.Context().Err() != nil {
 		return nil
 	}

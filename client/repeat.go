@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 const (
@@ -87,9 +89,7 @@ func (s *series) begin(ctx context.Context) time.Time {
 // follow keeps the next run enqueued, until ctx or the schedule ends. due is the result of begin.
 func (s *series) follow(ctx context.Context, due time.Time) {
 	for refreshed := time.Now(); !due.IsZero(); {
-		select {
-		case <-time.After(min(seriesTick, due.Sub(s.now()))):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, min(seriesTick, due.Sub(s.now()))) {
 			return
 		}
 		now := s.now()

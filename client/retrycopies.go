@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // pendingCopy is a copy of a write that got no final answer, such as the loser of a hedge. If the
@@ -123,7 +125,7 @@ func (c *Client) outwaitCopies(ctx context.Context, id string) *Error {
 	}
 	wait := time.Until(until)
 	if deadline, limited := ctx.Deadline(); !limited || deadline.After(until) {
-		sleep(ctx, wait)
+		ctxtime.Sleep(ctx, wait)
 	}
 	if time.Now().Before(until) {
 		return pendingCopyError(ctx, id,

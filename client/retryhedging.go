@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // hedgeBudget is a token bucket that limits hedges, which are further copies of a request that is
@@ -123,14 +125,14 @@ func (l *retryLoop) checkTransfer(a *attempt, now time.Time) {
 func (c *Client) probe(a *attempt) {
 	for a.ctx.Err() == nil {
 		if wait := time.Until(a.probeAt()); wait > 0 {
-			sleep(a.ctx, wait)
+			ctxtime.Sleep(a.ctx, wait)
 			continue
 		}
 		_, err := c.identify(a.ctx, a.endpoint, time.Until(a.deadline()))
 		if err == nil || err.lacksMajority && a.awaitsRefusal {
 			a.touch()
 		} else {
-			sleep(a.ctx, a.silence/2)
+			ctxtime.Sleep(a.ctx, a.silence/2)
 		}
 	}
 }

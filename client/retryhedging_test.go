@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
@@ -231,7 +232,7 @@ func TestHedgingSkipsDeadConnections(t *testing.T) {
 // The first node is slow. While its response arrives, the second node rejects the write.
 func TestHedgingAwaitsAResponseThatArrives(t *testing.T) {
 	first := func(r *http.Request) *http.Response {
-		sleep(r.Context(), 4*time.Second)
+		ctxtime.Sleep(r.Context(), 4*time.Second)
 		response := told(200, `{"size":1,"index":5}`+strings.Repeat(" ", 750_000))
 		response.Body = slowBody{response.Body, r.Context()}
 		return response

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // scriptedLocalNode gives each attempt the next error of its script, and repeats the last one. An
@@ -29,7 +31,7 @@ func (n *scriptedLocalNode) CallOperation(
 		return []byte("7"), nil
 	}
 	if err.Outcome == OutcomeUnknown {
-		sleep(ctx, timeout)
+		ctxtime.Sleep(ctx, timeout)
 	}
 	return nil, new(*err)
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // The retry loop of a call has these parts:
@@ -251,15 +253,5 @@ func jitter(backoff time.Duration) time.Duration { return backoff/2 + rand.N(bac
 
 // backOff sleeps for atLeast plus backoff with jitter, or until ctx ends.
 func backOff(ctx context.Context, atLeast, backoff time.Duration) {
-	sleep(ctx, atLeast+jitter(backoff))
-}
-
-// sleep waits for a time, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, atLeast+jitter(backoff))
 }

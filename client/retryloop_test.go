@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // These tests and those of retryplan_test.go have situations that TestCallModel does not draw.
@@ -59,7 +61,7 @@ func failsWith(status int, code, outcome string) responder {
 // after delays a response, unless its request ends first.
 func after(delay time.Duration, respond responder) responder {
 	return func(r *http.Request) *http.Response {
-		sleep(r.Context(), delay)
+		ctxtime.Sleep(r.Context(), delay)
 		if r.Context().Err() != nil {
 			return nil
 		}
@@ -87,7 +89,7 @@ func (d drippingReader) Read(p []byte) (int, error) {
 	if d.rest.Len() == 0 {
 		return 0, io.EOF
 	}
-	sleep(d.ctx, time.Second)
+	ctxtime.Sleep(d.ctx, time.Second)
 	if d.ctx.Err() != nil {
 		return 0, d.ctx.Err()
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // watchedNode is a node of a cluster that has reached op 9, and has the keys a and b.
@@ -30,7 +32,7 @@ func (n watchedNode) start(t *testing.T) *node {
 			return n.stream(w, r)
 		case n.isBehind && r.URL.Query().Has("min_index"):
 			timeout, _ := time.ParseDuration(r.Header.Get("Drystone-Timeout"))
-			sleep(r.Context(), timeout)
+			ctxtime.Sleep(r.Context(), timeout)
 			return fails(503, "timeout", "not_applied")(w, r)
 		case r.URL.Path == "/v1/kv":
 			return page(200, `{"keys":[{"key":"a"},{"key":"b"}],"index":9}`,
@@ -72,7 +74,7 @@ func putEvent(op int, key, value string) string {
 func sendsPut(key string) step {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		for lines := putEvent(10, key, ""); sendLines(w, r, lines); lines = ":\n\n" {
-			sleep(r.Context(), 10*time.Second)
+			ctxtime.Sleep(r.Context(), 10*time.Second)
 		}
 		return true
 	}
@@ -81,7 +83,7 @@ func sendsPut(key string) step {
 // sendsNothing accepts a watch, and ends it after 20 s, like a node that applies no entries.
 func sendsNothing(w http.ResponseWriter, r *http.Request) bool {
 	sendLines(w, r, "id: "+r.Header.Get("Last-Event-ID")+"\n\n")
-	sleep(r.Context(), 20*time.Second)
+	ctxtime.Sleep(r.Context(), 20*time.Second)
 	return true
 }
 
@@ -89,7 +91,7 @@ func sendsNothing(w http.ResponseWriter, r *http.Request) bool {
 func sendsSlowProgress(w http.ResponseWriter, r *http.Request) bool {
 	op, _ := strconv.Atoi(r.Header.Get("Last-Event-ID"))
 	for lines := fmt.Sprintf("id: %d\n\n", op+1); sendLines(w, r, lines); lines = ":\n\n" {
-		sleep(r.Context(), 20*time.Second)
+		ctxtime.Sleep(r.Context(), 20*time.Second)
 		if r.URL.Query().Has("heartbeat") {
 			break
 		}
@@ -193,7 +195,7 @@ func TestWatchListOutlastsHistory(t *testing.T) {
 			return fails(410, codeCompacted, "not_applied")(w, r)
 		}
 		for op := 10; sendLines(w, r, putEvent(op, "c", "")); op++ {
-			sleep(r.Context(), 30*time.Second)
+			ctxtime.Sleep(r.Context(), 30*time.Second)
 		}
 		return true
 	}

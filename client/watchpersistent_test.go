@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // untilChange returns the first change that a watch yields, or its error.
@@ -87,7 +89,7 @@ func TestWatchAwaitsSlowValue(t *testing.T) {
 	trickle := func(w http.ResponseWriter, r *http.Request) bool {
 		for _, b := range putEvent(10, "own", "value") {
 			sendLines(w, r, string(b))
-			sleep(r.Context(), 500*time.Millisecond)
+			ctxtime.Sleep(r.Context(), 500*time.Millisecond)
 		}
 		return true
 	}

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // RefillSlots is for the test with a real node, which is in the external test package.
@@ -107,7 +109,7 @@ func (s refillTrial) run(t *testing.T) string {
 			return told(409, alreadyAcked)
 		}
 		if strings.Contains(steps, "ack1") {
-			sleep(r.Context(), s.delay)
+			ctxtime.Sleep(r.Context(), s.delay)
 			if r.Context().Err() != nil {
 				return nil
 			}
@@ -117,7 +119,7 @@ func (s refillTrial) run(t *testing.T) string {
 				lastLease.Add(1), strings.Repeat("x", s.valueBytes))})
 		}
 		if steps == "reserve" {
-			sleep(r.Context(), time.Second)
+			ctxtime.Sleep(r.Context(), time.Second)
 		}
 		return itemsResponse(r, nil)
 	})
@@ -325,7 +327,7 @@ func TestStopDuringTheReserveOfABacklog(t *testing.T) {
 			isReturned.CompareAndSwap(false, strings.HasPrefix(steps, "return"))
 			isHeldUp := steps == "reserve" || x.stallEnd == endless && steps == "nack2"
 			if isHeldUp && time.Since(began) >= time.Second {
-				sleep(r.Context(), x.stallEnd-time.Since(began))
+				ctxtime.Sleep(r.Context(), x.stallEnd-time.Since(began))
 			}
 			if r.Context().Err() != nil {
 				return nil

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // behavior is how a node of a world treats requests.
@@ -92,7 +94,7 @@ func (w *world) start(t *testing.T, timeout time.Duration) *Client {
 		c.http.Transport = newTransport(c.baseTransport(), nil)
 	}
 	c.lookup = func(ctx context.Context, name string) ([]string, error) {
-		sleep(ctx, w.lookup)
+		ctxtime.Sleep(ctx, w.lookup)
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
@@ -109,7 +111,7 @@ func (w *world) dial(ctx context.Context, network, address string) (net.Conn, er
 	var i int
 	if _, err := fmt.Sscanf(address, "10.0.0.%d:1", &i); err != nil {
 		fmt.Sscanf(address, "node%d:1", &i)
-		sleep(ctx, w.lookup)
+		ctxtime.Sleep(ctx, w.lookup)
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -169,7 +171,7 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 	behavior := w.behaviors[node]
 	w.mu.Unlock()
 	if r.URL.Path == "/v1/status" && behavior != freezes {
-		sleep(r.Context(), w.latency)
+		ctxtime.Sleep(r.Context(), w.latency)
 		says(200, fmt.Sprintf(`{"cluster_id":"c","node_id":%d,"health":"ok",`+
 			`"settings":{"request_retention_ms":%d}}`, node+1, w.retention.Milliseconds()))(out, r)
 		return
@@ -181,7 +183,7 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 	}
 	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/requests/"); ok {
 		answer := w.resolve(id, behavior)
-		sleep(r.Context(), w.latency)
+		ctxtime.Sleep(r.Context(), w.latency)
 		answer(out, r)
 		return
 	}
@@ -194,7 +196,7 @@ func (w *world) serve(node int, out http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer := w.execute(r, behavior, deadline)
-	sleep(r.Context(), w.latency)
+	ctxtime.Sleep(r.Context(), w.latency)
 	answer(out, r)
 }
 
@@ -218,7 +220,7 @@ func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) 
 	case freezes:
 		return hangs
 	case cannotCommit:
-		sleep(r.Context(), time.Until(deadline))
+		ctxtime.Sleep(r.Context(), time.Until(deadline))
 		return fails(504, codeOutcomeUnknown, OutcomeUnknown)
 	case appliesLate:
 		if r.Method != http.MethodGet {
@@ -230,7 +232,7 @@ func (w *world) execute(r *http.Request, behavior behavior, deadline time.Time) 
 	if behavior != refuses && r.Method != http.MethodGet {
 		w.apply(r.URL.Path, key)
 	}
-	sleep(r.Context(), min(w.delay, time.Until(deadline)))
+	ctxtime.Sleep(r.Context(), min(w.delay, time.Until(deadline)))
 	switch {
 	case behavior == losesReplies:
 		return hangs
@@ -252,7 +254,7 @@ func trickle(out http.ResponseWriter, r *http.Request) bool {
 	for r.Context().Err() == nil {
 		io.WriteString(out, "x")
 		out.(http.Flusher).Flush()
-		sleep(r.Context(), 100*time.Millisecond)
+		ctxtime.Sleep(r.Context(), 100*time.Millisecond)
 	}
 	return true
 }

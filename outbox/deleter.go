@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 const (
@@ -70,7 +71,7 @@ func (r Relay) startDeleter(stop context.Context, t *table) *deleter {
 			if err != nil {
 				r.log(stop, err)
 			}
-			sleep(stop, deleteInterval)
+			ctxtime.Sleep(stop, deleteInterval)
 		}
 	})
 	return d

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 const (
@@ -81,7 +83,7 @@ func (p *poller) wait(ctx context.Context, moved int) {
 	case moved == 0 && wasExpected && 2*p.backoff < pollInterval:
 		p.backoff *= 2
 		// A timer can take a millisecond, however short it is. The poll itself often took long enough.
-		sleep(ctx, p.backoff-time.Since(p.polledAt))
+		ctxtime.Sleep(ctx, p.backoff-time.Since(p.polledAt))
 	default:
 		p.backoff = 0
 		p.waitForInsert(ctx)
@@ -114,13 +116,6 @@ func (p *poller) waitForInsert(ctx context.Context) {
 	case <-time.After(pollInterval):
 	case insertedAt := <-p.inserts:
 		p.backoff = p.commitWait
-		sleep(ctx, p.commitWait-time.Since(insertedAt))
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		ctxtime.Sleep(ctx, p.commitWait-time.Since(insertedAt))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 const (
@@ -63,7 +64,7 @@ func (r Relay) Run(ctx context.Context) {
 	if err != nil {
 		for ctx.Err() == nil {
 			r.log(ctx, err)
-			sleep(ctx, errorBackoff)
+			ctxtime.Sleep(ctx, errorBackoff)
 		}
 		return
 	}
@@ -77,7 +78,7 @@ func (r Relay) Run(ctx context.Context) {
 			r.log(ctx, err)
 		}
 		if err != nil && moved == 0 {
-			sleep(ctx, errorBackoff)
+			ctxtime.Sleep(ctx, errorBackoff)
 		} else {
 			p.wait(ctx, moved)
 		}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // Transactions describes producers that enqueue each job in a SQL transaction.
@@ -45,7 +47,7 @@ func JobStream(
 		}
 		producing.Wait()
 		for handled.Load() < pushed.Load() && ctx.Err() == nil {
-			Sleep(ctx, time.Millisecond)
+			ctxtime.Sleep(ctx, time.Millisecond)
 		}
 		if handled.Load() > pushed.Load() {
 			stop(errors.New("a job was delivered twice"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/bench/zones"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/ports"
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/proof/launch"
@@ -109,7 +110,7 @@ func (c *cluster) await(ctx context.Context, what string, done func() bool) erro
 		if err := c.checkRunning(); err != nil {
 			return err
 		}
-		if load.Sleep(ctx, 10*time.Millisecond); ctx.Err() != nil {
+		if !ctxtime.Sleep(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
 		}
 	}

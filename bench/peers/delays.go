@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
@@ -56,7 +57,7 @@ func probeLeases(ctx context.Context, n *node, first time.Time) (lateMs float64,
 	if err := n.write(ctx, "POST "+stack+"/push", smallValue); err != nil {
 		return 0, err
 	}
-	load.Sleep(ctx, time.Until(first)-lease)
+	ctxtime.Sleep(ctx, time.Until(first)-lease)
 	body := fmt.Sprintf(`{"lease_ms":%d,"wait_ms":60000}`, lease.Milliseconds())
 	for ends, done := time.Now(), false; ; {
 		if _, err := n.queueRequest(ctx, "POST "+stack+"/reserve", body); err != nil {

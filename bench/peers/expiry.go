@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // expiry describes how to fill a node with entries that expire: keys, leases or delayed items.
@@ -139,7 +140,7 @@ func (e *expiry) run(ctx context.Context, t *trial, count int) (s load.Sample, _
 		return s, cmp.Or(<-done, errLate) // wait, so that no entry is left for the next run
 	}
 	e.fillTime = filled / time.Duration(count) * 3 / 2
-	load.Sleep(ctx, time.Until(first))
+	ctxtime.Sleep(ctx, time.Until(first))
 	err = t.profile(ctx, t.name, func() error {
 		before, began := load.CPUTime(t.pids()...), time.Now()
 		for {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // maxWatcherRatio limits the CPU time of a write on a node with watchers, relative to a write on a
@@ -102,7 +103,7 @@ func measureWatchers(ctx context.Context, t *trial) error {
 			return clusters[count].nodes[0].write(ctx, route, smallValue)
 		}}, 1)
 		writes.Record(meters[workload], func() {
-			load.Sleep(ctx, t.duration/turns)
+			ctxtime.Sleep(ctx, t.duration/turns)
 			writes.Stop()
 		})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drystone-store/drystone/bench/load"
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/command/bench"
 )
 
@@ -140,7 +141,7 @@ func (l large) catchUp(ctx context.Context) error {
 		writes.Record(m, func() {
 			err = l.await(ctx, "the follower to catch up", func() bool {
 				commit := l.server.status(ctx, leader).Commit
-				load.Sleep(ctx, 100*time.Millisecond)
+				ctxtime.Sleep(ctx, 100*time.Millisecond)
 				return commit > 0 && l.server.status(ctx, follower).Applied >= commit
 			})
 		})
@@ -168,7 +169,7 @@ func (l large) elections(ctx context.Context) error {
 		return highest
 	}
 	first, m := term(), load.NewMeter(l.pids())
-	writes.Record(m, func() { load.Sleep(ctx, time.Duration(l.scale*float64(10*time.Minute))) })
+	writes.Record(m, func() { ctxtime.Sleep(ctx, time.Duration(l.scale*float64(10*time.Minute))) })
 	sample, last := m.Sample(), term()
 	if first == 0 || last == 0 {
 		return errors.New("no node reports its term")
@@ -193,7 +194,7 @@ func (l large) measureSettled(
 	defer running.Stop()
 	return l.measure(ctx, workload, func() (load.Sample, error) {
 		m := load.NewMeter(l.pids())
-		running.Record(m, func() { load.Sleep(ctx, longer*l.duration) })
+		running.Record(m, func() { ctxtime.Sleep(ctx, longer*l.duration) })
 		return m.Sample(), nil
 	})
 }
@@ -210,7 +211,7 @@ func (l large) startSettled(ctx context.Context, callers, keys int, requests ...
 		return nil, err
 	}
 	running := load.Start(ctx, calls, keys)
-	load.Sleep(ctx, l.duration)
+	ctxtime.Sleep(ctx, l.duration)
 	return running, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/library"
-	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // machine describes where a run took place.
@@ -53,7 +53,7 @@ func describeMachine(ctx context.Context, dataDir string) (m machine, err error)
 func measureBusy(ctx context.Context) (share float64) {
 	for range 4 {
 		idleBefore, totalBefore := readCPUTicks()
-		load.Sleep(ctx, 250*time.Millisecond)
+		ctxtime.Sleep(ctx, 250*time.Millisecond)
 		idle, total := readCPUTicks()
 		if share = 1 - (idle-idleBefore+1)/(total-totalBefore+1); share <= maxBusy {
 			break

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/proof/launch"
 )
 
@@ -242,7 +243,7 @@ func (q *pythonQueue) awaitRuns(ctx context.Context) error {
 		if runs.Size() == q.enqueued {
 			return nil
 		}
-		load.Sleep(ctx, 2*time.Millisecond)
+		ctxtime.Sleep(ctx, 2*time.Millisecond)
 	}
 }
 

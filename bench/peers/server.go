@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // server is a running cluster that clients reach over the network. To add a peer, implement this
@@ -106,7 +107,7 @@ func fillKeys(ctx context.Context, c *cluster, s server) error {
 // that no timeout or backoff of a client counts against the server.
 func measureFailover(ctx context.Context, c *cluster, s server) (load.Sample, error) {
 	const interval, timeout = 4 * time.Millisecond, time.Minute
-	load.Sleep(ctx, c.warmUp) // let the followers catch up
+	ctxtime.Sleep(ctx, c.warmUp) // let the followers catch up
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	written := make(chan time.Time, 1)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/bench/load"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // minCallsPerTurn is the number of consecutive calls of the slowest system that a benchmark turn
@@ -149,10 +150,10 @@ const idle = "idle"
 func (t *trial) offerIdle() {
 	t.minTurn = time.Second // long enough to span many heartbeats
 	t.open = func(ctx context.Context, _ string) (load.Turn, error) {
-		load.Sleep(ctx, time.Second) // a drystone node goes idle one second after its last work
+		ctxtime.Sleep(ctx, time.Second) // a drystone node goes idle one second after its last work
 		return sumTurns(func(d time.Duration) (load.Sample, error) {
 			began := time.Now()
-			load.Sleep(ctx, d)
+			ctxtime.Sleep(ctx, d)
 			return load.Sample{Seconds: time.Since(began).Seconds(), PerSecond: 1}, ctx.Err()
 		}), nil
 	}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/storage"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -67,7 +68,7 @@ func (n *member) rewriteMissing() {
 			n.config.Logger.Info("the repair is complete: the missing files are rewritten")
 			return
 		}
-		if !n.sleep(backoff) {
+		if !ctxtime.Sleep(n.ctx, backoff) {
 			return
 		}
 		backoff = min(2*backoff, maxRewriteBackoff)
@@ -166,21 +167,11 @@ func (n *member) rewrite() error {
 // await polls done for up to rewriteTimeout, and reports whether it became true.
 func (n *member) await(done func() bool) bool {
 	for deadline := time.Now().Add(rewriteTimeout); !done(); {
-		if time.Now().After(deadline) || !n.sleep(rewritePoll) {
+		if time.Now().After(deadline) || !ctxtime.Sleep(n.ctx, rewritePoll) {
 			return false
 		}
 	}
 	return true
-}
-
-// sleep waits for d. It returns false if the node stops first.
-func (n *member) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-n.ctx.Done():
-		return false
-	}
 }
 
 // pacedDir limits reads to scrubBytesPerSecond, and fails them once the node stops. It also fails
@@ -206,7 +197,7 @@ type pacedFile struct {
 
 func (f *pacedFile) ReadAt(b []byte, off int64) (int, error) {
 	if f.owed >= 10*time.Millisecond {
-		if f.node.missing.Load() != nil || !f.node.sleep(f.owed) {
+		if f.node.missing.Load() != nil || !ctxtime.Sleep(f.node.ctx, f.owed) {
 			return 0, errClosed
 		}
 		f.owed = 0

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/host"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -31,7 +32,7 @@ func (a *applier) awaitSnapshot() {
 	for end := time.Now().Add(a.node.config.ApplyTimeout / 2); time.Now().Before(end); {
 		var waits bool
 		a.snapshots.with(func(s *host.Snapshots) { waits = s.Saving() && s.Heap.Tight() })
-		if !waits || !a.node.sleep(checkEvery) {
+		if !waits || !ctxtime.Sleep(a.node.ctx, checkEvery) {
 			return
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // worker sends the requests of one connection, and reconnects after a failure.
@@ -84,8 +86,5 @@ func (w *worker) fail(ctx context.Context, code string) {
 		w.errors[code]++
 		w.mu.Unlock()
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(10 * time.Millisecond):
-	}
+	ctxtime.Sleep(ctx, 10*time.Millisecond)
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/failure"
 )
@@ -89,10 +90,8 @@ func listenWhenResolved(ctx context.Context, purpose, address string, notify fun
 			notify(fmt.Sprintf("%v; waiting until the name resolves to this machine. If it is misspelled, "+
 				"stop the node and fix the flag", Error(purpose, address, err)))
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, resolveBackoff) {
 			return nil, err
-		case <-time.After(resolveBackoff):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node"
@@ -156,9 +157,8 @@ func (c *camp) propose(ctx context.Context, n *node.Node, hour string) {
 		if result.Outcome == api.Applied {
 			return
 		}
-		select {
-		case <-time.After(c.options.heartbeat()): // a node without a leader may refuse at once
-		case <-ctx.Done():
+		// A node without a leader may refuse at once.
+		if !ctxtime.Sleep(ctx, c.options.heartbeat()) {
 			return
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/command/nodeconfig"
@@ -283,10 +284,7 @@ func (d *download) fetch(ctx context.Context) (backup.Header, error) {
 		// No node succeeded in this round, perhaps because all are slow. In the next round, let the
 		// status requests of probe wait up to the deadline.
 		d.credentials.Pace = &httpclient.Pace{Limit: time.Until(deadline)}
-		select {
-		case <-time.After(backupBackoff):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, backupBackoff)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/health"
@@ -95,10 +96,8 @@ func (e *eviction) printAwaited(
 ) {
 	printed := ""
 	for {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, awaitedInterval) {
 			return
-		case <-time.After(awaitedInterval):
 		}
 		list, _ := cl.Members(ctx, client.ReadOptions{}) // the request itself reports any failure
 		voters := health.Availabilities{}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/warning"
 )
 
@@ -29,7 +30,7 @@ type checkpoint struct {
 // raises a warning once all rounds have failed for behindTimeout.
 func (c *Continuous) confirm(ctx context.Context) {
 	var failingSince time.Time
-	for ; ctx.Err() == nil; sleep(ctx, flushInterval) {
+	for ; ctx.Err() == nil; ctxtime.Sleep(ctx, flushInterval) {
 		began := time.Now()
 		attempt, cancel := context.WithTimeout(ctx, confirmTimeout)
 		index, ok := c.config.ReadIndex(attempt)
@@ -51,15 +52,5 @@ func (c *Continuous) confirm(ctx context.Context) {
 				"behind it. The backup continues when the node has caught up", c.dir,
 				failingSince.UTC().Format(time.RFC3339)))
 		}
-	}
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/storage/disk"
@@ -52,7 +53,7 @@ type scrubber struct {
 
 func (c *Continuous) scrub(ctx context.Context) {
 	s := &scrubber{Continuous: c, files: map[string]scrubbed{}}
-	for ; ctx.Err() == nil; sleep(ctx, scrubInterval) {
+	for ; ctx.Err() == nil; ctxtime.Sleep(ctx, scrubInterval) {
 		written := c.written.Load()
 		// Ignore an error here, because the appending goroutine lists the subfolder too, and reports it.
 		if l, err := list(c.dir); err == nil {
@@ -216,7 +217,7 @@ type pacedReader struct {
 
 func (r *pacedReader) Read(b []byte) (int, error) {
 	if r.unpaid >= 1<<20 {
-		sleep(r.ctx, time.Duration(r.unpaid)*time.Second/scrubRate)
+		ctxtime.Sleep(r.ctx, time.Duration(r.unpaid)*time.Second/scrubRate)
 		r.unpaid = 0
 	}
 	if err := r.ctx.Err(); err != nil {

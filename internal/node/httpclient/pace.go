@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 )
 
 // Pace adapts the timeout of one command's status requests to the speed of the nodes. Until a node
@@ -68,10 +70,7 @@ func (p *Pace) withTimeout(ctx context.Context) (context.Context, context.Cancel
 			if left <= 0 {
 				cancel(context.DeadlineExceeded)
 			}
-			select {
-			case <-time.After(min(left, StatusTimeout/4)):
-			case <-ctx.Done():
-			}
+			ctxtime.Sleep(ctx, min(left, StatusTimeout/4))
 		}
 	}()
 	return ctx, func() { cancel(nil) }

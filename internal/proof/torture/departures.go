@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
@@ -103,7 +104,7 @@ func (ds *departures) startClients(ctx context.Context) {
 				d := &departure{queueType: queueTypes[random.IntN(len(queueTypes))]}
 				d.Name, d.Items = fmt.Sprintf("q%d-%d", client, i), d.items
 				if !ds.depart(ctx, d, random) {
-					rest(ctx, retryMax)
+					ctxtime.Sleep(ctx, retryMax)
 					continue
 				}
 				ds.mu.Lock()
@@ -119,7 +120,9 @@ func (ds *departures) startClients(ctx context.Context) {
 // node restarts while it connects.
 func (ds *departures) depart(ctx context.Context, d *departure, random *rand.Rand) bool {
 	nodes := ds.cluster.nodes
-	upTo := func(limit time.Duration) { rest(ctx, time.Duration(random.Int64N(int64(limit)))) }
+	upTo := func(limit time.Duration) {
+		ctxtime.Sleep(ctx, time.Duration(random.Int64N(int64(limit))))
+	}
 	producer, err := respclient.Dial(nodes[random.IntN(len(nodes))].RESP, attemptMax)
 	if err != nil {
 		return false
@@ -201,7 +204,7 @@ func (ds *departures) finish(ctx context.Context) {
 		ok := ds.readStored(chunk)
 		for (!ok || slices.ContainsFunc(chunk, isOwed)) && waited < lastPatience && ctx.Err() == nil {
 			began := time.Now()
-			rest(ctx, retryMax)
+			ctxtime.Sleep(ctx, retryMax)
 			ok = ds.readStored(chunk)
 			waited += time.Since(began)
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
@@ -35,7 +36,7 @@ func newListener(c *cluster, out *history.Writer, now func() int64) *listener {
 func (l *listener) run(ctx context.Context) {
 	defer l.client.Close()
 	after := "0" // from the first change on
-	for stream := 1; ctx.Err() == nil; rest(ctx, retryMin) {
+	for stream := 1; ctx.Err() == nil; ctxtime.Sleep(ctx, retryMin) {
 		for e, err := range l.client.Watch(ctx, client.WatchOptions{After: after}) {
 			var refused *client.Error
 			switch {

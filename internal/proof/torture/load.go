@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
 )
 
@@ -171,7 +172,7 @@ func (l *load) lastReads(ctx context.Context, random *rand.Rand) (wrong []string
 }
 
 func (l *load) lastRead(ctx context.Context, random *rand.Rand, in set, op history.Op) string {
-	for began := time.Now(); ; rest(ctx, retryMax) {
+	for began := time.Now(); ; ctxtime.Sleep(ctx, retryMax) {
 		got := l.attempt(ctx, op, 1+random.IntN(l.nodes), 5*time.Second)
 		switch {
 		case got.Outcome == history.Applied && in.ended(&got):
@@ -211,7 +212,7 @@ func (c *loadClient) run(ctx context.Context) {
 		defer c.resp.close()
 	}
 	for ctx.Err() == nil && !c.load.stop.Load() {
-		rest(ctx, time.Duration(c.random.ExpFloat64()*float64(c.load.pause)))
+		ctxtime.Sleep(ctx, time.Duration(c.random.ExpFloat64()*float64(c.load.pause)))
 		if ctx.Err() != nil || c.load.stop.Load() {
 			return
 		}
@@ -343,15 +344,5 @@ func (c *loadClient) withKey(ctx context.Context, op history.Op, in set) {
 }
 
 func (c *loadClient) pauseBeforeRetry(ctx context.Context) {
-	rest(ctx, retryMin+time.Duration(c.random.Int64N(int64(retryMax-retryMin))))
-}
-
-// rest waits for d, or until ctx ends.
-func rest(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, retryMin+time.Duration(c.random.Int64N(int64(retryMax-retryMin))))
 }

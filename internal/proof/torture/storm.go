@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/node/events"
 	"github.com/drystone-store/drystone/internal/node/events/recorder"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
@@ -78,7 +79,7 @@ func (s *storm) run(ctx context.Context, names []string) {
 	var lifts sync.WaitGroup
 	defer lifts.Wait()
 	for len(names) > 0 {
-		rest(ctx, gapMin+time.Duration(s.random.Int64N(int64(gapMax-gapMin))))
+		ctxtime.Sleep(ctx, gapMin+time.Duration(s.random.Int64N(int64(gapMax-gapMin))))
 		if ctx.Err() != nil {
 			return
 		}
@@ -97,7 +98,7 @@ func (s *storm) run(ctx context.Context, names []string) {
 		id := s.begun(name)
 		s.recording.Add(0, events.Fault{ID: fmt.Sprint(id), Text: name + ": " + detail})
 		lifts.Go(func() {
-			rest(ctx, lasts)
+			ctxtime.Sleep(ctx, lasts)
 			lift()
 			s.over(id)
 			s.recording.Add(0, events.Fault{
@@ -160,7 +161,7 @@ func (s *storm) accuse(format string, args ...any) {
 // respawn starts nodes again that ended by themselves, until ctx ends. Each such end is a bug.
 func (s *storm) respawn(ctx context.Context) {
 	for ctx.Err() == nil {
-		rest(ctx, watchPause)
+		ctxtime.Sleep(ctx, watchPause)
 		for _, e := range s.cluster.takeEnded() {
 			at := s.now() - time.Since(e.at).Nanoseconds()
 			s.accuse("node %d exited unexpectedly at %.3fs: %s", e.node.ID, float64(at)/1e9, e.how)
@@ -168,7 +169,7 @@ func (s *storm) respawn(ctx context.Context) {
 				Class: "ended", Detail: fmt.Sprintf("node %d: %s", e.node.ID, e.how), FromNs: max(0, at),
 				ToNs: s.now(),
 			})
-			rest(ctx, respawnPause)
+			ctxtime.Sleep(ctx, respawnPause)
 			if ctx.Err() == nil {
 				s.start(e.node)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/proxy"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
@@ -50,7 +51,7 @@ func (r *run) push(t *testing.T, value string) {
 		if r.caller.Do(ctx, op, 1+try%len(r.cluster.nodes), time.Second).Outcome == history.Applied {
 			return
 		}
-		rest(ctx, 10*time.Millisecond)
+		ctxtime.Sleep(ctx, 10*time.Millisecond)
 	}
 	t.Fatalf("%s could not be pushed within %v", value, patience)
 }
@@ -64,7 +65,7 @@ func (r *run) until(t *testing.T, what string, ok func([]view) bool) {
 		if ok(r.watch.look(ctx)) {
 			return
 		}
-		rest(ctx, 10*time.Millisecond)
+		ctxtime.Sleep(ctx, 10*time.Millisecond)
 	}
 	t.Fatalf("waited in vain for %s: %s", what, viewWords(r.watch.look(t.Context())))
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/torture/check"
 	"github.com/drystone-store/drystone/internal/proof/torture/history"
@@ -202,7 +203,7 @@ func (r *run) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
 	for ctx.Err() == nil {
-		rest(ctx, watchPause/4)
+		ctxtime.Sleep(ctx, watchPause/4)
 		r.report()
 		ready := 0
 		for _, v := range r.watch.look(ctx) {
@@ -236,7 +237,7 @@ func (r *run) live(ctx context.Context, names []string) {
 	helpers.Go(func() { r.reportAlways(background) })
 	helpers.Go(func() { r.storm.respawn(background) })
 	helpers.Go(func() {
-		for ; background.Err() == nil; rest(background, time.Second) {
+		for ; background.Err() == nil; ctxtime.Sleep(background, time.Second) {
 			r.watch.countReturns(background)
 		}
 	})
@@ -283,7 +284,7 @@ func (r *run) hearAll(ctx context.Context) {
 			if got.Result != nil && r.hears.heard.Load() >= uint64(got.Result.Revision) {
 				return
 			}
-			rest(ctx, retryMax)
+			ctxtime.Sleep(ctx, retryMax)
 		}
 	}
 	if ctx.Err() == nil {
@@ -360,7 +361,7 @@ func (r *run) report() {
 func (r *run) reportAlways(ctx context.Context) {
 	for ctx.Err() == nil {
 		r.report()
-		rest(ctx, progressPause)
+		ctxtime.Sleep(ctx, progressPause)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/store/redis/dispatch"
@@ -74,7 +75,7 @@ func (c *conn) retryThroughOutage(
 		if e == nil || !c.retries(p, e) || time.Now().After(lastRetryAt) {
 			return e
 		}
-		if !sleep(ctx, retryBackoff) {
+		if !ctxtime.Sleep(ctx, retryBackoff) {
 			return e
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 	"github.com/drystone-store/drystone/internal/protocol/storeresp/sentinel"
@@ -210,7 +211,7 @@ func (c *conn) awaitMaster() {
 	for end := time.Now().Add(electionWait); time.Now().Before(end) && !c.socket.interrupted.Load(); {
 		master, missingFor := s.sentinel.Refresh()
 		if master != nil || missingFor > outageAfter || c.out.send() != nil ||
-			!sleep(s.running, sentinel.PollEvery) {
+			!ctxtime.Sleep(s.running, sentinel.PollEvery) {
 			return
 		}
 	}

@@ -3,6 +3,7 @@ package storeresp
 import (
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
@@ -25,7 +26,7 @@ func (c *conn) executeBlocking(r *commandGroup) *gateway.Error {
 			overloadedSince = time.Now()
 		}
 		if time.Since(overloadedSince) > maxOverloadWait || c.out.send() != nil ||
-			!sleep(c.server.running, retryBackoff) || c.hasAbandoned(time.Since(began)) {
+			!ctxtime.Sleep(c.server.running, retryBackoff) || c.hasAbandoned(time.Since(began)) {
 			return errHangUp
 		}
 		if wait > 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
@@ -60,8 +61,5 @@ func (x *Exchange) deferEventSource(e *gateway.Error) {
 	if isOverConnectionLimit || http.NewResponseController(x.w).Flush() != nil {
 		return
 	}
-	select {
-	case <-time.After(emptyStreamDuration):
-	case <-x.r.Context().Done():
-	}
+	ctxtime.Sleep(x.r.Context(), emptyStreamDuration)
 }

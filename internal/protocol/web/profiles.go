@@ -10,6 +10,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -130,10 +131,7 @@ func (r *profileRequest) collect(ctx context.Context, to *bytes.Buffer) *gateway
 				"Another part of this program is taking a CPU profile. Retry when it has ended.")
 		}
 		defer pprof.StopCPUProfile()
-		select {
-		case <-time.After(r.duration):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, r.duration)
 		return nil
 	}
 	if n := runtime.NumGoroutine(); r.name == "goroutine" && r.debug == 2 && n > maxDumpedGoroutines {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -85,10 +86,7 @@ func (i *Instance) reportLoop(ctx context.Context, n Node) {
 // would change nothing. It retries until the command is applied or ctx is canceled.
 func Submit(ctx context.Context, n Node, command []byte) {
 	for ctx.Err() == nil && !trySubmit(ctx, n, command) {
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryBackoff):
-		}
+		ctxtime.Sleep(ctx, retryBackoff)
 	}
 }
 
@@ -160,10 +158,7 @@ func queryComparison(ctx context.Context, n Node, delay time.Duration) (c compar
 		if c.At == 0 || c.Hash != 0 {
 			return c
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, delay)
 	}
 	return c
 }

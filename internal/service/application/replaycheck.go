@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/core/operation"
 )
@@ -140,7 +140,7 @@ func awaitCatchUp(ctx context.Context, n Node) {
 		if result.Code == "" {
 			return
 		}
-		sleep(ctx, retryBackoff)
+		ctxtime.Sleep(ctx, retryBackoff)
 	}
 }
 
@@ -157,13 +157,13 @@ func (i *Instance) probeMembers(ctx context.Context, n Node) {
 	result, _ := n.Do(attempt, start)
 	cancel()
 	if result.Outcome != api.Applied {
-		sleep(ctx, retryBackoff)
+		ctxtime.Sleep(ctx, retryBackoff)
 		return
 	}
 	if status, _ := n.Status(ctx, 0); len(status.Members) == 1 {
 		i.replay.lostAt.Store(differsAt)
 	}
-	sleep(ctx, 5*i.App.CompareInterval/2)
+	ctxtime.Sleep(ctx, 5*i.App.CompareInterval/2)
 	// Without a majority, the node would not have received an answer.
 	awaitCatchUp(ctx, n)
 	switch {
@@ -172,13 +172,5 @@ func (i *Instance) probeMembers(ctx context.Context, n Node) {
 		i.replay.lostAt.Store(differsAt)
 	default:
 		i.replay.lostAt.Store(0)
-	}
-}
-
-// sleep returns after a delay, or when ctx is canceled.
-func sleep(ctx context.Context, delay time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(delay):
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/node/events"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
@@ -84,10 +85,7 @@ func (r *Recorder) run(ctx context.Context, addresses []string) {
 		for _, address := range addresses {
 			r.follow(ctx, address)
 		}
-		select {
-		case <-time.After(reconnectBackoff):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, reconnectBackoff)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

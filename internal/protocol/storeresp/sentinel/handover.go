@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/ctxtime"
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
@@ -94,7 +95,7 @@ func (s *Sentinel) runHandover(h *Handover) {
 		h.admitNew()
 	}
 	if changed {
-		sleep(h.holdsOld, switchGrace)
+		ctxtime.Sleep(h.holdsOld, switchGrace)
 	}
 }
 
@@ -103,7 +104,7 @@ func (s *Sentinel) runHandover(h *Handover) {
 func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 	busyAt := h.began.Add(PipelineGap)
 	for time.Since(busyAt) < replyGrace && time.Since(h.began) < MaxHandoverDelay {
-		if !sleep(h.holdsOld, handoverPollEvery) {
+		if !ctxtime.Sleep(h.holdsOld, handoverPollEvery) {
 			return
 		}
 		if s.node.HasWritesInFlight() {
@@ -118,7 +119,7 @@ func (s *Sentinel) awaitWritesInFlight(h *Handover) {
 // PrepareTransfer.
 func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
 	readyAfter := time.Since(h.began)
-	for sleep(h.holdsOld, handoverPollEvery) {
+	for ctxtime.Sleep(h.holdsOld, handoverPollEvery) {
 		status := s.node.Status()
 		master, _ := s.Refresh()
 		if master != nil && (status.LeaderID != h.leader || h.master != nil && master.ID != h.master.ID) {
@@ -131,13 +132,4 @@ func (s *Sentinel) awaitChange(h *Handover) (changed, isMaster bool) {
 		}
 	}
 	return false, false
-}
-
-// sleep waits for d, or until ctx ends. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
