@@ -25,9 +25,9 @@
 //
 // # Connecting
 //
-// The client speaks HTTP and uses only the standard library. [New] returns a [Client], which finds
-// the other nodes and retries calls through a failover. [OptionsFromEnv] reads its options from the
-// environment.
+// The client speaks HTTP, and needs no modules but golang.org/x/sys and golang.org/x/text. [New]
+// returns a [Client], which finds the other nodes and retries calls through a failover.
+// [OptionsFromEnv] reads its options from the environment.
 //
 //	c, err := client.New(client.Options{Endpoints: []string{"127.0.0.1:12380"}})
 //	…

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/ctxtime"
+	"github.com/drystone-store/drystone/internal/base/suspension"
 )
 
 // MinTTL is the shortest lease of Work, and the shortest TTL of Lock. To outlast a failover, either
@@ -15,6 +16,11 @@ const MinTTL = 100 * time.Millisecond
 
 // suspensionCheck is how often a waiting keeper checks whether the machine has been suspended.
 const suspensionCheck = time.Second
+
+var suspensionMeter = sync.OnceValue(suspension.NewMeter)
+
+// timeSuspended returns how long the machine has been suspended since the first call.
+func timeSuspended() time.Duration { return suspensionMeter().CachedTotal() }
 
 // continuousNow returns the time on a clock that keeps running while the machine is suspended, as
 // the cluster's clock does. Go's monotonic clock and its timers stop during a suspension.

@@ -201,8 +201,8 @@ func (l *Lock) release(ctx context.Context) error {
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Expiry returns the earliest time at which the lock can expire, on the local monotonic clock: one
-// TTL after the last confirmed renewal was sent. On Linux, a suspension of the machine makes it
-// earlier.
+// TTL after the last confirmed renewal was sent. On Linux and macOS, a suspension of the machine
+// makes it earlier.
 func (l *Lock) Expiry() time.Time { return l.keeper.expiry() }
 
 // Unlock ends the lock's context and its renewals, and deletes the key. It takes at most the TTL or

@@ -17,6 +17,8 @@ type Meter struct {
 
 	initial time.Duration // the difference between the clocks at the start
 	total   atomic.Int64  // the highest result of Total so far
+
+	cachedAtMs atomic.Int64 // the wall clock just before CachedTotal last read the clocks
 }
 
 // NewMeter returns a meter for the system's clocks. It measures 0 on systems other than Linux and
@@ -40,4 +42,16 @@ func (m *Meter) Total() time.Duration {
 			return time.Duration(max(total, measured))
 		}
 	}
+}
+
+// CachedTotal is like Total, but reuses the last result while the wall clock shows the same
+// millisecond. Reading the wall clock needs no system call, and a suspension advances it too.
+func (m *Meter) CachedTotal() time.Duration {
+	unixMs := time.Now().UnixMilli()
+	if m.cachedAtMs.Load() == unixMs {
+		return time.Duration(m.total.Load())
+	}
+	total := m.Total()
+	m.cachedAtMs.Store(unixMs)
+	return total
 }

@@ -2,6 +2,7 @@ package suspension
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -22,4 +23,23 @@ func TestMeterCountsOnlySuspensions(t *testing.T) {
 			t.Errorf("with a delay of %v, the total is %v, want 5m", delay, got)
 		}
 	}
+}
+
+func TestMeterReadsAgainOnceTheWallClockMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var suspended time.Duration
+		m := newMeter(func() time.Duration { return suspended }, func() time.Duration { return 0 })
+		for _, moved := range []time.Duration{time.Millisecond, -time.Hour} {
+			m.cachedAtMs.Store(time.Now().Add(-moved).UnixMilli())
+			suspended += time.Minute
+			want := suspended
+			if m.CachedTotal() != want {
+				t.Errorf("a reading still holds after the wall clock has moved by %v", moved)
+			}
+			suspended += time.Minute
+			if m.CachedTotal() != want {
+				t.Error("the clocks are read twice in one millisecond")
+			}
+		}
+	})
 }
