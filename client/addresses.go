@@ -4,16 +4,15 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/hostaddr"
 )
 
-// If a DNS name has several addresses, a dialer uses the first address that accepts the connection.
-// If the node there hangs or is cut off, every attempt would fail. So the pool has an endpoint for
-// each address, with connections of its own. These endpoints share the URL, so TLS and the Host
-// header still use the name.
+// If a DNS name has several addresses, the pool has an endpoint for each, with connections of its
+// own. These endpoints share the URL. Package hostaddr gives the reason.
 
 // resolveInterval is the shortest time between two lookups of a name.
 const resolveInterval = time.Second
@@ -37,14 +36,7 @@ func lookupFor(given *http.Client) func(context.Context, string) ([]string, erro
 
 // newEndpoint returns the endpoint for a URL whose host has not been resolved yet.
 func newEndpoint(address string, given bool) *endpoint {
-	e := &endpoint{url: address, given: given}
-	u, err := url.Parse(address)
-	// localhost needs no endpoint for each address: its addresses all lead to one machine, and an
-	// address without a listener refuses a connection at once.
-	if err == nil && net.ParseIP(u.Hostname()) == nil && u.Hostname() != "localhost" {
-		e.name = u.Hostname()
-	}
-	return e
+	return &endpoint{url: address, given: given, name: hostaddr.Name(address)}
 }
 
 // resolve looks up the name of an endpoint, and gives the pool an endpoint for each address. It
@@ -58,11 +50,12 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 	due := time.Since(e.resolved) >= resolveInterval
 	p.mu.Unlock()
 	var addresses []string
-	if due && !c.usesProxy(e.url) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
+	if due {
+		resolver := hostaddr.Resolver{
+			LookupHost: c.lookup, Proxy: c.baseTransport().Proxy, Timeout: timeout,
+		}
 		began := time.Now()
-		addresses, _ = c.lookup(ctx, e.name) // dialing the name will report the error
+		addresses = resolver.Addresses(ctx, e.url)
 		if len(addresses) == 1 && time.Since(began) < slowLookup {
 			addresses = []string{""}
 		}
@@ -83,7 +76,9 @@ func (c *Client) resolve(ctx context.Context, e *endpoint, timeout time.Duration
 // setAddresses replaces the endpoints for url with one endpoint for each of the addresses, and
 // keeps those that already exist. The address "" stands for an endpoint that connects by name. The
 // caller holds p.mu.
-func (p *pool) setAddresses(url string, addresses []string, pin func(string) *http.Client) {
+func (p *pool) setAddresses(
+	url string, addresses []string, pin func(name, address string) *http.Client,
+) {
 	first := slices.IndexFunc(p.all, func(e *endpoint) bool { return e.url == url })
 	if first < 0 { // the member at url has left the cluster
 		return
@@ -100,7 +95,7 @@ func (p *pool) setAddresses(url string, addresses []string, pin func(string) *ht
 			url: url, given: old.given, name: old.name, address: address, wasNode: old.wasNode,
 		}
 		if address != "" {
-			e.http = pin(address)
+			e.http = pin(e.name, address)
 		}
 		siblings = append(siblings, e)
 	}
@@ -136,17 +131,6 @@ func alternateFamilies(addresses []string) (ordered []string) {
 	return ordered
 }
 
-// usesProxy reports whether requests to a URL go to a proxy, which then resolves the name.
-func (c *Client) usesProxy(url string) bool {
-	t := c.baseTransport()
-	r, err := http.NewRequest(http.MethodGet, url, nil)
-	if t.Proxy == nil || err != nil {
-		return false
-	}
-	proxy, err := t.Proxy(r)
-	return proxy != nil || err != nil
-}
-
 // baseTransport returns the transport with the client's settings. c.lookup must not be nil.
 func (c *Client) baseTransport() *http.Transport {
 	if own, ok := c.http.Transport.(*transport); ok {
@@ -155,14 +139,10 @@ func (c *Client) baseTransport() *http.Transport {
 	return c.http.Transport.(*http.Transport)
 }
 
-// pinnedHTTP returns a copy of the HTTP client that connects to one address, whatever the host.
-func (c *Client) pinnedHTTP(address string) *http.Client {
+// pinnedHTTP returns a copy of the HTTP client that connects to one address of a name.
+func (c *Client) pinnedHTTP(name, address string) *http.Client {
 	t := c.baseTransport().Clone()
-	dial := t.DialContext
-	t.DialContext = func(ctx context.Context, network, host string) (net.Conn, error) {
-		_, port, _ := net.SplitHostPort(host)
-		return dial(ctx, network, net.JoinHostPort(address, port))
-	}
+	t.DialContext = hostaddr.Pin(t.DialContext, name, address)
 	pinned := *c.http
 	pinned.Transport = t
 	if own, ok := c.http.Transport.(*transport); ok {

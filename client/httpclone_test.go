@@ -75,7 +75,7 @@ func TestGivenTransportWorksWithEachField(t *testing.T) {
 	noHTTP2 := map[string]func(string, *tls.Conn) http.RoundTripper{}
 	offersHTTP2 := func() *tls.Config { return &tls.Config{NextProtos: []string{"h2", "http/1.1"}} }
 	// TestGivenTransportKeepsItsDialer has the dialers. The client passes the proxy's settings on, and
-	// reads only Proxy, in usesProxy.
+	// reads only Proxy, in resolve.
 	judged := []string{
 		"Dial", "DialContext", "DialTLS", "DialTLSContext",
 		"Proxy", "OnProxyConnectResponse", "ProxyConnectHeader", "GetProxyConnectHeader",
@@ -122,7 +122,7 @@ func TestGivenTransportWorksWithEachField(t *testing.T) {
 			if got := f.protocol.Load(); got != c.protocol {
 				t.Errorf("the client speaks HTTP/%d, want %d", got, c.protocol)
 			}
-			pinned := client.pinnedHTTP("127.0.0.1")
+			pinned := client.pinnedHTTP("127.0.0.1", "127.0.0.1")
 			defer pinned.CloseIdleConnections()
 			r, _ := http.NewRequestWithContext(mayDial(t.Context()), http.MethodGet, f.URL, nil)
 			response, err := pinned.Do(r)

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/hostaddr"
 )
 
 // lookupHost returns the addresses of a name. Tests replace it.
@@ -18,37 +20,22 @@ const lookupTimeout = 12 * time.Second
 // hide the others. ForEachAddress returns only c if the host is an IP address or localhost, does
 // not resolve, or is reached through a proxy.
 func (c Credentials) ForEachAddress(ctx context.Context, url string) []Credentials {
-	r, err := http.NewRequest(http.MethodGet, url, nil)
-	if err != nil || c.address != "" || r.URL.Hostname() == "localhost" {
+	if c.address != "" {
 		return []Credentials{c}
 	}
-	if net.ParseIP(r.URL.Hostname()) != nil {
-		return []Credentials{c}
+	resolver := hostaddr.Resolver{LookupHost: lookupHost, Timeout: lookupTimeout}
+	if !c.NoProxy {
+		resolver.Proxy = http.ProxyFromEnvironment
 	}
-	if proxy, err := http.ProxyFromEnvironment(r); !c.NoProxy && (proxy != nil || err != nil) {
-		return []Credentials{c}
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	// The error is ignored: the caller then dials the host name itself, which reports the error.
-	addresses, _ := lookupHost(ctx, r.URL.Hostname())
+	addresses := resolver.Addresses(ctx, url)
 	if len(addresses) == 0 {
 		return []Credentials{c}
 	}
 	var each []Credentials
 	for _, address := range addresses {
-		c.host = r.URL.Hostname()
+		c.host = hostaddr.Name(url)
 		c.address = address
 		each = append(each, c)
 	}
 	return each
-}
-
-// dial connects to target, but replaces the host c.host with c.address. It leaves other hosts
-// unchanged, because a redirect may lead to one.
-func (c Credentials) dial(ctx context.Context, network, target string) (net.Conn, error) {
-	if host, port, _ := net.SplitHostPort(target); host == c.host {
-		target = net.JoinHostPort(c.address, port)
-	}
-	return new(net.Dialer).DialContext(ctx, network, target)
 }

@@ -13,6 +13,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/hostaddr"
 )
 
 // Default is the client of the command line and of the dev supervisor. It has the defaults of
@@ -60,7 +62,7 @@ func (c Credentials) client() *http.Client {
 		transport.TLSClientConfig.RootCAs = c.RootCAs()
 	}
 	if c.address != "" {
-		transport.DialContext = c.dial
+		transport.DialContext = hostaddr.Pin(new(net.Dialer).DialContext, c.host, c.address)
 	}
 	if !c.NoProxy {
 		transport.Proxy = http.ProxyFromEnvironment
