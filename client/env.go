@@ -1,19 +1,18 @@
 package client
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/drystone-store/drystone/internal/base/pemfile"
 )
 
 // OptionsFromEnv returns the options that the drystone commands take from the environment. A
@@ -50,9 +49,6 @@ func OptionsFromEnv() (Options, error) {
 }
 
 const byteOrderMark = '\ufeff'
-
-// maxPEMBytes bounds how much of a PEM file is read, because the path may name an endless device.
-const maxPEMBytes = 16 << 20
 
 func (o *Options) loadTLS(ca, cert string) (err error) {
 	if ca != "" || cert != "" {
@@ -93,61 +89,31 @@ func parseKeyPair(content []byte) (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// followPEM reads and parses the file at path. The returned function rereads the file on each call,
-// and returns the last value that parsed successfully.
+// followPEM is pemfile.Follow for a parser of package crypto. Its error does not name the file.
 func followPEM[T any](path string, parse func([]byte) (T, error)) (current func() T, err error) {
-	content, err := readPEM(path)
-	if err != nil {
-		return nil, err
-	}
-	value, err := parse(content)
-	if err != nil {
-		return nil, err
-	}
-	var mu sync.Mutex
-	return func() T {
-		mu.Lock()
-		defer mu.Unlock()
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-			return value // a pipe can be read only once
+	current, err = pemfile.Follow(path, func(content []byte, _ bool) (value T, err error) {
+		clean, err := cleanPEM(content)
+		if err != nil {
+			return value, err
 		}
-		latest, err := readPEM(path)
-		if err != nil || bytes.Equal(latest, content) {
-			return value
-		}
-		content = latest
-		if parsed, err := parse(content); err == nil {
-			value = parsed
-		}
-		return value
-	}, nil
-}
-
-// readPEM reads a file that may be in UTF-16, be indented, or be joined from files without a last
-// line break. PEM is ASCII, so dropping all other bytes decodes it.
-func readPEM(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if e, failed := errors.AsType[*fs.PathError](err); failed {
+		return parse(clean)
+	})
+	if e, isUnreadable := errors.AsType[*fs.PathError](err); isUnreadable {
 		return nil, e.Err
 	}
-	defer file.Close()
-	raw, err := io.ReadAll(io.LimitReader(file, maxPEMBytes+1))
-	if len(raw) > maxPEMBytes {
-		return nil, fmt.Errorf("it is larger than %d MiB", maxPEMBytes>>20)
+	return current, err
+}
+
+// cleanPEM returns the blocks of a file in their standard form. The file may be in UTF-16: PEM is
+// ASCII, so dropping all other bytes decodes it.
+func cleanPEM(content []byte) (clean []byte, err error) {
+	text := slices.DeleteFunc(slices.Clone(content), func(b byte) bool { return b == 0 || b > '~' })
+	blocks, err := pemfile.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("it %w", err)
 	}
-	raw = slices.DeleteFunc(raw, func(b byte) bool { return b == 0 || b > '~' })
-	text := strings.NewReplacer("\r", "\n", "-----BEGIN", "\n-----BEGIN").Replace(string(raw))
-	var clean []byte
-	for line := range strings.Lines(text) {
-		clean = append(clean, strings.TrimSpace(line)+"\n"...)
+	for _, block := range blocks {
+		clean = append(clean, pem.EncodeToMemory(block)...)
 	}
-	blocks := 0
-	for block, rest := pem.Decode(clean); block != nil; block, rest = pem.Decode(rest) {
-		blocks++
-	}
-	// The parsers would silently skip a damaged block.
-	if blocks < bytes.Count(clean, []byte("-----BEGIN")) {
-		return nil, errors.New("it has a PEM block that is damaged or cut short")
-	}
-	return clean, err
+	return clean, nil
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/base/pemfile"
 )
 
 // setVariables sets the variables of OptionsFromEnv, which are given without their prefix.
@@ -64,7 +66,7 @@ func TestOptionsFromEnvNamesTheInvalidVariable(t *testing.T) {
 		{"ENDPOINTS", "db1"}, {"ENDPOINTS", "redis://db1:1"}, {"TOKEN", "secret word"},
 		{"CA", t.TempDir()}, {"CA", savePEM(t, t.TempDir(), "")},
 		{"CA", savePEM(t, t.TempDir(), valid+valid[:80])},
-		{"CA", savePEM(t, t.TempDir(), valid+strings.Repeat(" ", maxPEMBytes))},
+		{"CA", savePEM(t, t.TempDir(), valid+strings.Repeat(" ", pemfile.MaxBytes))},
 		{"CLIENT_CERT", savePEM(t, t.TempDir(), withoutKey)},
 	} {
 		setVariables(t, map[string]string{invalid[0]: invalid[1]})

@@ -1,19 +1,17 @@
 package certs
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
-	"github.com/drystone-store/drystone/internal/base/input"
+	"github.com/drystone-store/drystone/internal/base/pemfile"
 	"github.com/drystone-store/drystone/internal/base/words"
-	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
 
 // Client is the TLS setup of a client. It picks up changes of the CA and certificate files.
@@ -40,8 +38,8 @@ func LoadClient(ca, cert string) (Client, error) {
 		if err != nil {
 			return c, err
 		}
-		c.RootCAs = func() *x509.CertPool { return trusted.current().pool }
-		c.Config.RootCAs = trusted.value.pool
+		c.RootCAs = func() *x509.CertPool { return trusted().pool }
+		c.Config.RootCAs = c.RootCAs()
 	}
 	if cert != "" {
 		pair, err := follow(cert, func(content []byte, isReload bool) (*tls.Certificate, error) {
@@ -50,7 +48,7 @@ func LoadClient(ca, cert string) (Client, error) {
 		if err != nil {
 			return c, err
 		}
-		c.Config.GetClientCertificate = offer(pair.current)
+		c.Config.GetClientCertificate = offer(pair)
 	}
 	return c, nil
 }
@@ -77,48 +75,15 @@ func parseClientPair(path string, content []byte, isReload bool) (*tls.Certifica
 	return pair, nil
 }
 
-// followedFile holds the last valid content of a file, and rereads the file on demand. It is used
-// instead of an auth.Reloader, because a client has no loop that could poll the Reloader, and its
-// file may be a pipe.
-type followedFile[T any] struct {
-	path  string
-	parse func(content []byte, isReload bool) (T, error)
-
-	mu      sync.Mutex
-	content []byte
-	value   T
-}
-
+// follow is pemfile.Follow, with an error for people if the file cannot be read.
 func follow[T any](
 	path string, parse func(content []byte, isReload bool) (T, error),
-) (*followedFile[T], error) {
-	content, err := readClientFile(path)
-	if err != nil {
-		return nil, err
+) (current func() T, err error) {
+	current, err = pemfile.Follow(path, parse)
+	if _, isUnreadable := errors.AsType[*fs.PathError](err); isUnreadable {
+		return nil, fmt.Errorf("cannot read %s: %s", path, words.File(err))
 	}
-	value, err := parse(content, false)
-	if err != nil {
-		return nil, err
-	}
-	return &followedFile[T]{path: path, parse: parse, content: content, value: value}, nil
-}
-
-// current reads the file again, unless it is a pipe, and returns its last valid content.
-func (f *followedFile[T]) current() T {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if info, err := os.Stat(f.path); err != nil || !info.Mode().IsRegular() {
-		return f.value
-	}
-	content, err := readClientFile(f.path)
-	if err != nil || bytes.Equal(content, f.content) {
-		return f.value
-	}
-	if value, err := f.parse(content, true); err == nil {
-		f.content = content
-		f.value = value
-	}
-	return f.value
+	return current, err
 }
 
 // offer returns a TLS callback that sends the client certificate even if its CA is not among those
@@ -127,13 +92,4 @@ func offer(
 	cert func() *tls.Certificate,
 ) func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert(), nil }
-}
-
-// readClientFile reads a file, which may be a pipe.
-func readClientFile(path string) ([]byte, error) {
-	content, err := input.ReadFile(path, auth.MaxFileBytes)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", path, words.File(err))
-	}
-	return content, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/charset"
+	"github.com/drystone-store/drystone/internal/base/pemfile"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway/auth"
 )
@@ -21,23 +22,14 @@ func parseBlocks(path string, content []byte) (blocks []*pem.Block, err error) {
 	if content, err = charset.ToUTF8(content); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	const begin = "-----BEGIN "
-	lineBreaks := strings.NewReplacer("\r\n", "\n", "\r", "\n", begin, "\n"+begin)
-	var clean []byte
-	for line := range strings.Lines(lineBreaks.Replace(string(content))) {
-		clean = append(append(clean, strings.Trim(line, " \t\n\ufeff")...), '\n')
-	}
-	for block, rest := pem.Decode(clean); block != nil; block, rest = pem.Decode(rest) {
-		blocks = append(blocks, block)
-	}
-	// pem.Decode skips a damaged block, which would silently drop one of several CAs.
-	switch begun := bytes.Count(clean, []byte(begin)); {
-	case len(bytes.TrimSpace(clean)) == 0:
+	blocks, err = pemfile.Decode(content)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s %w", path, err)
+	case len(bytes.TrimSpace(content)) == 0:
 		return nil, fmt.Errorf("%s is empty", path)
-	case begun == 0:
+	case len(blocks) == 0:
 		return nil, fmt.Errorf("%s is not in PEM format: it has no -----BEGIN line", path)
-	case begun > len(blocks):
-		return nil, fmt.Errorf("%s has a PEM block that is damaged or cut short", path)
 	}
 	return blocks, nil
 }
