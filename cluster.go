@@ -16,8 +16,8 @@ func (n *Node) Status() (status client.Status) {
 	call := n.acquireCall(time.Now())
 	s, _ := call.Status(context.Background(), 0) // it fails only while waiting for an index
 	releaseCall(call)
-	// Convert through JSON. Package client imports nothing from this module, so client.Status and the
-	// node's own status type share only their JSON encoding.
+	// Convert through JSON, which is all that client.Status and the node's own status type share. The
+	// node's type has internal fields, and its package must not link the network code of client.
 	encoded, _ := json.Marshal(s)
 	_ = json.Unmarshal(encoded, &status)
 	return status
