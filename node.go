@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
-	"github.com/drystone-store/drystone/internal/base/loghandler"
+	"github.com/drystone-store/drystone/internal/base/logqueue"
 	op "github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/gateway"
@@ -185,9 +185,9 @@ func start(
 	adjust ...func(*server.Config),
 ) (*Node, error) {
 	if o.Log == nil {
-		o.Log = slog.New(loghandler.MinLevel(slog.Default().Handler(), slog.LevelWarn))
+		o.Log = slog.New(logqueue.MinLevel(slog.Default().Handler(), slog.LevelWarn))
 	}
-	o.Log = slog.New(loghandler.NonBlocking(o.Log.Handler()))
+	o.Log = slog.New(logqueue.NonBlocking(o.Log.Handler()))
 	plan, err := o.plan(name, app)
 	if err != nil {
 		o.closeListener()

@@ -24,7 +24,7 @@ func TestEmbeddingLinksNoCommandLine(t *testing.T) {
 		t.Fatalf("go tool nm does not list the functions of the program: %v", err)
 	}
 	banned := regexp.MustCompile(`(?m) T \S*/(spf13/cobra|BurntSushi/toml|lmittmann/tint|` +
-		`internal/command(/(cli|\w+cmd|dev|devlayout|bind|logqueue|manual))?)\.(.*)$`)
+		`internal/command(/(cli|\w+cmd|dev|devlayout|bind|manual))?)\.(.*)$`)
 	// The initializer of package toml keeps the method Key.String.
 	allowed := regexp.MustCompile(`^(init|\(?\*?Key\)?\.String)\b`)
 	for _, match := range banned.FindAllSubmatch(symbols, -1) {

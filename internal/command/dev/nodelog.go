@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/logqueue"
 	"github.com/drystone-store/drystone/internal/command/failure"
-	"github.com/drystone-store/drystone/internal/command/logqueue"
 )
 
 // A node that exits may print lines that are not log records, such as a stack trace. These

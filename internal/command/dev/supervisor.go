@@ -16,12 +16,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/logqueue"
 	"github.com/drystone-store/drystone/internal/base/process"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/bind"
 	"github.com/drystone-store/drystone/internal/command/devlayout"
 	"github.com/drystone-store/drystone/internal/command/failure"
-	"github.com/drystone-store/drystone/internal/command/logqueue"
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 	"github.com/drystone-store/drystone/internal/protocol/faultlease"
@@ -76,7 +76,7 @@ func (p Program) Run(o Options, stderr io.Writer, ready func(banner string)) err
 		return err
 	}
 	defer logqueue.IgnoreSIGPIPE()()
-	console := logqueue.New(p.Name, stderr, func(dropped int) []byte {
+	console := logqueue.NewWriter(p.Name, stderr, func(dropped int) []byte {
 		return fmt.Appendf(nil, "%s of output dropped, because writing to standard error blocked or "+
 			"failed\n", words.Plural(dropped, "line"))
 	})

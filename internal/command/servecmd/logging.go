@@ -13,16 +13,16 @@ import (
 
 	"github.com/lmittmann/tint"
 
+	"github.com/drystone-store/drystone/internal/base/logqueue"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/command/cli"
-	"github.com/drystone-store/drystone/internal/command/logqueue"
 	"github.com/drystone-store/drystone/internal/command/systemd"
 )
 
 // newLogger writes to w: text for people, in colour on a terminal, or a line of JSON for each. It
 // never waits for w. Whoever ends the program closes the queue first, or the last lines are lost.
 func newLogger(a *cli.App, w io.Writer, format, level string) (
-	*slog.Logger, *logqueue.Queue, error,
+	*slog.Logger, *logqueue.Writer, error,
 ) {
 	var least slog.Level
 	switch cli.Keyword(level) {
@@ -60,7 +60,7 @@ func newLogger(a *cli.App, w io.Writer, format, level string) (
 	if raw := cli.Terminal(w); raw != nil {
 		w = raw // the handlers escape what they must, and may add colours
 	}
-	queue := logqueue.New(a.Name, w, func(lines int) []byte {
+	queue := logqueue.NewWriter(a.Name, w, func(lines int) []byte {
 		var line bytes.Buffer
 		r := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines: the log output was "+
 			"blocked or failed", 0)

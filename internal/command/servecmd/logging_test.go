@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drystone-store/drystone/internal/command/logqueue"
+	"github.com/drystone-store/drystone/internal/base/logqueue"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 

@@ -85,7 +85,7 @@ suite_race() {
 		longest=
 	fi
 	race -skip TestReleasedService . ./client $longest $(printf './internal/%s ' node node/transport \
-		protocol/storeresp service/application gateway gateway/budget command/logqueue protocol/server \
+		protocol/storeresp service/application gateway gateway/budget base/logqueue protocol/server \
 		protocol/pubsub protocol/watch protocol/storehttp protocol/web/http1 importclient)
 }
 
