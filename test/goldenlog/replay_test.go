@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"iter"
 	"log"
 	"os"
 	"slices"
@@ -123,36 +122,40 @@ func released(t *testing.T) (versions []uint64) {
 	return versions
 }
 
-func entriesOf(version uint64) iter.Seq[*entry] {
-	return func(yield func(*entry) bool) {
-		packed := must(os.ReadFile(pathOf(version, "jsonl.gz")))
-		for lines := json.NewDecoder(must(gzip.NewReader(bytes.NewReader(packed)))); lines.More(); {
-			var e entry
-			if must(0, lines.Decode(&e)); !yield(&e) {
-				return
-			}
-		}
+func readEntries(version uint64) (entries []*entry) {
+	packed := must(os.ReadFile(pathOf(version, "jsonl.gz")))
+	for lines := json.NewDecoder(must(gzip.NewReader(bytes.NewReader(packed)))); lines.More(); {
+		var e entry
+		must(0, lines.Decode(&e))
+		entries = append(entries, &e)
 	}
+	return entries
 }
 
+// A quick run checks only the newest recording.
 func TestReleasedEntriesKeepTheirEffect(t *testing.T) {
 	slow.Long(t)
-	for _, version := range released(t) {
+	versions := released(t)
+	slices.Reverse(versions)
+	for _, version := range versions[:slow.Rounds(1, len(versions))] {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			t.Parallel()
+			entries := readEntries(version)
+			t.Run("new commands", func(t *testing.T) { checkNewCommands(t, version, entries) })
 			if version == 8 {
 				slow.Nightly(t) // version 9 has the same commands and effects
 			}
-			replay(t, version)
+			replay(t, version, entries)
 		})
 	}
 }
 
-func replay(t *testing.T, version uint64) {
+func replay(t *testing.T, version uint64, entries []*entry) {
 	// Each write begins at the same state, so a quick run may leave some out.
 	const sampleEvery = 11
 	tried := slow.Rounds(1, sampleEvery)
 	p, count, failures := newPlayer(version), 0, 0
-	for e := range entriesOf(version) {
+	for _, e := range entries {
 		count++
 		if !e.Setup && !e.Read && count%sampleEvery >= tried {
 			continue
@@ -168,25 +171,23 @@ func replay(t *testing.T, version uint64) {
 	t.Logf("version %d: %d entries", version, count)
 }
 
-// A command that the recording never calls must be unknown to the scripts of its version.
-func TestNewCommandsHaveAVersion(t *testing.T) {
-	slow.Long(t)
-	for _, version := range released(t) {
-		p, recorded := newPlayer(version), map[string]bool{}
-		for e := range entriesOf(version) {
-			if e.Setup {
-				p.apply(e)
-			}
-			name, rest, _ := strings.Cut(strings.ToLower(e.Command), " ")
-			subcommand, _, _ := strings.Cut(rest, " ")
-			recorded[name], recorded[name+"|"+subcommand] = true, true
+// checkNewCommands checks that a command that the recording never calls is unknown to the scripts
+// of its version.
+func checkNewCommands(t *testing.T, version uint64, entries []*entry) {
+	p, recorded := newPlayer(version), map[string]bool{}
+	for _, e := range entries {
+		if e.Setup {
+			p.apply(e)
 		}
-		for _, parent := range dispatch.Commands {
-			for _, cmd := range append(slices.Clone(parent.Subcommands), parent) {
-				call := evalOf(protectedCall, admin, bytes.Split([]byte(cmd.Name), []byte("|")))
-				if !recorded[cmd.Name] && !strings.Contains(p.apply(&entry{Encoded: call}), "Unknown Redis") {
-					t.Errorf("scripts of version %d can call %s: give it the next version", version, cmd.Name)
-				}
+		name, rest, _ := strings.Cut(strings.ToLower(e.Command), " ")
+		subcommand, _, _ := strings.Cut(rest, " ")
+		recorded[name], recorded[name+"|"+subcommand] = true, true
+	}
+	for _, parent := range dispatch.Commands {
+		for _, cmd := range append(slices.Clone(parent.Subcommands), parent) {
+			call := evalOf(protectedCall, admin, bytes.Split([]byte(cmd.Name), []byte("|")))
+			if !recorded[cmd.Name] && !strings.Contains(p.apply(&entry{Encoded: call}), "Unknown Redis") {
+				t.Errorf("scripts of version %d can call %s: give it the next version", version, cmd.Name)
 			}
 		}
 	}
