@@ -4,10 +4,19 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// TestEachAlertHasFiringAndSilentScene checks that the scenes exist. TestAlertsFire, in package
-// metrics, plays them with promtool.
+func TestAlertsFire(t *testing.T) {
+	slow.Needs(t, "promtool")
+	t.Parallel()
+	run(t, root, "promtool", "check", "rules", "deploy/alerts.yml")
+	run(t, root, "promtool", "test", "rules", "deploy/alerts_test.yml",
+		"deploy/alerts_clusters_test.yml", "deploy/alerts_week_test.yml")
+}
+
+// TestEachAlertHasFiringAndSilentScene checks that the scenes of TestAlertsFire exist.
 func TestEachAlertHasFiringAndSilentScene(t *testing.T) {
 	t.Parallel()
 	rules := readFile(t, root, "deploy/alerts.yml")
