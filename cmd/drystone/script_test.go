@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -22,11 +23,32 @@ func TestMain(m *testing.M) {
 	testscript.Main(slow.Package(m), map[string]func(){"drystone": main})
 }
 
+// sampleScripts run under the flag -short, and so in `go test ./...`. Together they use each
+// command, apart from bench and torture, which run for seconds.
+var sampleScripts = []string{
+	"admintoken", "check", "export", "generalsusage", "groups", "history", "import", "jobs", "nobody",
+	"queues", "reserveheld", "scenario", "serve", "words",
+}
+
+func listScripts(t *testing.T) (files []string) {
+	if testing.Short() {
+		for _, name := range sampleScripts {
+			files = append(files, filepath.Join("testdata", name+".txtar"))
+		}
+		return files
+	}
+	files, err := filepath.Glob("testdata/*.txtar")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("cannot find the scripts: %v", err)
+	}
+	return files
+}
+
 // TestScripts runs testdata/*.txtar with this binary. Besides testscript's own commands there are
 // those below, and the variables PORT, PEER and BASE with free ports.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata",
+		Files:               listScripts(t),
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
 			ports := proc.FreePorts(t, 3)
