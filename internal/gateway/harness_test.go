@@ -63,9 +63,9 @@ func startCluster(t *testing.T, n int) (peers []*peer) {
 func startPeer(t *testing.T, m localcluster.Member) (*peer, error) {
 	n, err := node.Open(node.Config{
 		ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListen: m.Peer, UnsafeNoFsync: true,
-		Election: localcluster.StableElection,
-		Logger:   slog.New(slog.DiscardHandler),
-		Machine:  func() statemachine.Machine { return store.New() },
+		Election: localcluster.StableElection, SegmentBytes: localcluster.SegmentBytes,
+		Logger:  slog.New(slog.DiscardHandler),
+		Machine: func() statemachine.Machine { return store.New() },
 	})
 	if err != nil {
 		return nil, err

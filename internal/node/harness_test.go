@@ -116,8 +116,9 @@ func newClusterOn(t testing.TB, size int, network *pipenet.Network) *cluster {
 		config := Config{
 			ID: m.ID, Cluster: m.Peers, Dir: m.Dir, PeerListener: c.listen(m.Peer),
 			Heartbeat: 20 * time.Millisecond, Election: StableElection,
-			Machine: func() statemachine.Machine { return &tape{} },
-			Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
+			SegmentBytes: localcluster.SegmentBytes,
+			Machine:      func() statemachine.Machine { return &tape{} },
+			Logger:       slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 		}
 		if network != nil {
 			config.Dial = network.Dial
@@ -231,8 +232,9 @@ func alone(t testing.TB, mem *simdisk.Mem, change ...func(*Config)) *Node {
 	config := Config{
 		ID: 1, PeerListener: network.Listen("alone"), Dial: network.Dial,
 		Heartbeat: 20 * time.Millisecond, Election: 100 * time.Millisecond,
-		Machine: func() statemachine.Machine { return &tape{} },
-		Logger:  slog.New(slog.NewTextHandler(testWriter{t}, nil)),
+		SegmentBytes: localcluster.SegmentBytes,
+		Machine:      func() statemachine.Machine { return &tape{} },
+		Logger:       slog.New(slog.NewTextHandler(testWriter{t}, nil)),
 	}
 	for _, f := range change {
 		f(&config)

@@ -47,8 +47,9 @@ func (x *trio) startNonVoter(id uint64) (dir string, speedUp func()) {
 		ID: id, Join: []string{x.Members[x.Leader()-1].Peer}, NonVoter: true, Dir: dir,
 		PeerListener: listener, Dial: x.network.Dial, AdvertisePeer: link.listener.Addr().String(),
 		Heartbeat: 20 * time.Millisecond, Election: 300 * time.Millisecond,
-		Machine: func() statemachine.Machine { return store.New() },
-		Logger:  x.log.logger().With("node", id),
+		SegmentBytes: localcluster.SegmentBytes,
+		Machine:      func() statemachine.Machine { return store.New() },
+		Logger:       x.log.logger().With("node", id),
 	})
 	if err != nil {
 		x.t.Fatal(err)

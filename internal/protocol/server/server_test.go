@@ -52,6 +52,7 @@ func alone(t *testing.T) Config {
 	return Config{Node: node.Config{
 		ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, PeerListener: peers,
 		Dir: t.TempDir(), Machine: func() statemachine.Machine { return store.New() },
+		SegmentBytes: localcluster.SegmentBytes,
 	},
 		Application: storeapi.Application, Routes: storehttp.Routes}
 }
@@ -93,8 +94,8 @@ func newCluster(t *testing.T, changes ...func(*node.Config)) *localcluster.Clust
 				HTTP: "127.0.0.1:0", Application: storeapi.Application, Routes: storehttp.Routes,
 				Node: node.Config{
 					ID: m.ID, Cluster: m.Peers, PeerListen: m.Peer, Dir: m.Dir,
-					Election: localcluster.StableElection,
-					Machine:  func() statemachine.Machine { return store.New() },
+					Election: localcluster.StableElection, SegmentBytes: localcluster.SegmentBytes,
+					Machine: func() statemachine.Machine { return store.New() },
 				},
 			}
 			for _, change := range changes {

@@ -1,7 +1,6 @@
 package storeresp_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -45,9 +44,9 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 			RESP: l, NewRESP: storeresp.New,
 			Node: node.Config{
 				ID: m.ID, Dir: m.Dir, Cluster: m.Peers, PeerListen: m.Peer,
-				Election: localcluster.StableElection,
-				Logger:   slog.New(slog.DiscardHandler),
-				Machine:  func() statemachine.Machine { return store.New() },
+				Election: localcluster.StableElection, SegmentBytes: localcluster.SegmentBytes,
+				Logger:  slog.New(slog.DiscardHandler),
+				Machine: func() statemachine.Machine { return store.New() },
 			},
 		}
 		if change != nil {
@@ -56,7 +55,9 @@ func startCluster(t *testing.T, size int, change func(*server.Config)) *cluster 
 		return server.Start(config)
 	}
 	servers := localcluster.New(t, size, localcluster.Driver[*server.Server]{
-		Start: start, Stop: func(s *server.Server) { s.Close(context.Background()) }, Status: statusOf,
+		Start: start, Status: statusOf,
+		// The context has ended before the cleanup. A graceful stop of all nodes would take seconds.
+		Stop: func(s *server.Server) { s.Close(t.Context()) },
 	})
 	c.nodes = servers.StartAll()
 	servers.AwaitVersion(api.ClusterVersion)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestBrowserCannotRunCommands(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	for _, request := range []string{"POST / HTTP/1.1; SET k 1", "host: localhost; SET k 1"} {
 		r := c.connect(0)
@@ -27,6 +28,7 @@ func TestBrowserCannotRunCommands(t *testing.T) {
 
 // Some clients send a whole pipeline before they read a reply.
 func TestLongPipeline(t *testing.T) {
+	t.Parallel()
 	r, value := startCluster(t, 1, nil).connect(0), strings.Repeat("v", 1000)
 	pair := [][]string{{"ECHO", value}, {"INCR", "n"}}
 	r.cluster.must(r.Send(slices.Repeat(pair, 10_000)...))
@@ -114,6 +116,7 @@ func TestStoppingNodeClosesBlockedClients(t *testing.T) {
 
 // Every command is in the table of the documentation, and survives any number of odd arguments.
 func TestEveryCommand(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	page, err := os.ReadFile("../../../docs/reference/redis.md")
 	c.must(err)

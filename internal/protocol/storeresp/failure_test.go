@@ -19,6 +19,7 @@ import (
 // redisclients compares it with that of a redis-server, for every command.
 
 func TestRefusedExecEndsTheTransaction(t *testing.T) {
+	t.Parallel()
 	r := startCluster(t, 1, nil).connect(0)
 	for _, exec := range [][]string{
 		{"EXEC", "now"}, {"ONCE", "order 17", "EXEC"}, {"ONCE", "order", "17", "EXEC"}, {"ONCE", "EXEC"},
@@ -34,6 +35,7 @@ func TestRefusedExecEndsTheTransaction(t *testing.T) {
 }
 
 func TestFailedWatchGuardsOnlyItsPipeline(t *testing.T) {
+	t.Parallel()
 	r := startCluster(t, 1, nil).connect(0)
 	watch := append([]string{"WATCH"}, slices.Repeat([]string{"w"}, 100_000)...)
 	r.cluster.must(r.Send(watch, []string{"MULTI"}, []string{"SET", "a", "1"}))
@@ -79,6 +81,7 @@ func (c *cluster) setRole(role operation.Role, prefix string) {
 }
 
 func TestExecChecksPermissionsAgain(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	c.setRole(operation.Admin, "")
 	r := c.connect(0)

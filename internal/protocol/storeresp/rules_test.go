@@ -33,6 +33,7 @@ func TestOneKeyspace(t *testing.T) {
 }
 
 func TestEmptiedStacks(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, nil)
 	r := c.connect(0)
 	c.http("PUT /v1/stacks/kept", "", "201 …")
@@ -47,6 +48,7 @@ func TestEmptiedStacks(t *testing.T) {
 }
 
 func TestDecisions(t *testing.T) {
+	t.Parallel()
 	startCluster(t, 1, nil).connect(0).run(
 		"DECIDE d; DECIDE d a; DECIDE d b; GET d; TYPE d", `$nil; "a"; "a"; "a"; +string`,
 		"SETNX d x; SET d x; DEL d; EXPIRE d 1", ":0; -WRONGTYPE …; -WRONGTYPE …; -WRONGTYPE …",
@@ -66,6 +68,7 @@ func TestTimeGoesOnInAnIdleCluster(t *testing.T) {
 }
 
 func TestLimitsLeaveTheConnectionOpen(t *testing.T) {
+	t.Parallel()
 	r, long := startCluster(t, 1, nil).connect(0), strings.Repeat("n", keyspace.MaxNameBytes+1)
 	r.run(`GET ""; SET "" 1; EXISTS `+long+"; LPUSH "+long+" 1", "$nil; -ERR a key…; :0; -ERR a key…",
 		"SELECT 16; SELECT 0; PFADD h a", "-ERR DB index is out of range; +OK; -ERR unknown command…",
@@ -76,6 +79,7 @@ func TestLimitsLeaveTheConnectionOpen(t *testing.T) {
 }
 
 func TestLargeRepliesAreWhole(t *testing.T) {
+	t.Parallel()
 	r, value := startCluster(t, 1, withoutTimeouts).connect(0), strings.Repeat("v", 1<<20)
 	for range 20 {
 		r.do("LPUSH", "large", value)
