@@ -17,7 +17,7 @@ import (
 func TestNoTestIsLost(t *testing.T) {
 	slow.Long(t)
 	skips := regexp.MustCompile(`\b(t|tb)\.(Skip|Skipf|SkipNow)\(`)
-	isSlow := regexp.MustCompile(`\bslow\.Sample\(t\b`)
+	isSlow := regexp.MustCompile(`slow\.Sample\(t\b`)
 	suite := strings.Join(readLines(t, filepath.Join(root, "internal/testkit/slow/suite.sh")), "\n")
 	parts := strings.Join(regexp.MustCompile(`(?m)^.*TEST_SLOW=1 gotest(.*\\\n)*.*`).
 		FindAllString(suite, -1), " ")
@@ -35,7 +35,7 @@ func TestNoTestIsLost(t *testing.T) {
 			t.Errorf("go.mod hides %s: list its package there, and run it in a part of suite.sh", s.path)
 		}
 		for i, line := range s.lines {
-			if s.test && skips.MatchString(line) {
+			if s.test && strings.Contains(line, ".Skip") && skips.MatchString(line) {
 				t.Errorf("%s:%d skips a test: use package slow", s.path, i+1)
 			}
 			if isSlow.MatchString(line) && !isNamed {

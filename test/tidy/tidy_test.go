@@ -113,7 +113,7 @@ func sources(t *testing.T) (all []source) {
 
 func parseFile(t *testing.T, path string) *ast.File {
 	t.Helper()
-	file, err := parser.ParseFile(fset, path, nil, parser.ParseComments)
+	file, err := parser.ParseFile(fset, path, nil, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
