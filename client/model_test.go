@@ -39,13 +39,14 @@ type trial struct {
 	broken  map[string]bool
 }
 
-// runTrials runs a test for each seed that the flags select, or else for the first few. It prints
-// the history of a seed that fails.
-func runTrials(t *testing.T, few uint64, test func(*trial)) {
+// runTrials runs a test for each seed that the flags select, or else for the first seeds. A
+// quick run, or one with the race detector, takes a fifth of those. It prints the history of a seed
+// that fails.
+func runTrials(t *testing.T, seeds uint64, test func(*trial)) {
 	t.Parallel()
-	count := few
+	count := slow.Rounds(seeds/5, seeds)
 	if slow.RaceEnabled {
-		count /= 5
+		count = seeds / 5
 	}
 	if *modelSeeds > 0 {
 		count = *modelSeeds

@@ -18,7 +18,7 @@ import (
 // pushes. A seed fixes the clocks and the events, but not the order of goroutines.
 func TestRepeatProperties(t *testing.T) {
 	t.Parallel()
-	runRepeatSeeds(t, 0, 2)
+	runRepeatSeeds(t, 0, slow.Rounds[uint64](1, 2))
 }
 
 func TestRepeatPropertiesOnManySeeds(t *testing.T) {

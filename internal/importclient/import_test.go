@@ -214,7 +214,7 @@ var importModes = []client.ImportMode{
 func TestImportAgainstModel(t *testing.T) {
 	slow.Long(t)
 	n := newImportNode(t)
-	for seed := range uint64(10) {
+	for seed := range slow.Rounds[uint64](2, 10) {
 		r, prefix, model := rand.New(rand.NewPCG(seed, 0)), fmt.Sprint(seed), map[string]exported{}
 		for step := range 12 {
 			text, objects := randomImport(r, prefix)

@@ -347,7 +347,7 @@ func (a discardingArchive) Move(name, _ string) error { return a.dir.Remove(name
 // starts, saves or receives a snapshot, or replays restored or recovered data. It never stops for
 // another reason, such as a database that seems to be ahead of its log.
 func TestDatabaseSurvivesCrashes(t *testing.T) {
-	for seed := range uint64(slow.Rounds(6, 36)) {
+	for seed := range uint64(slow.Rounds(2, 36)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			localcluster.InBubble(t, func(t *testing.T) {
 				c := newCrashingCluster(t, []int{1, 3}[seed%2], seed)

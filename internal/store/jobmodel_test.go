@@ -100,7 +100,8 @@ type modelRun struct {
 }
 
 func eachModelRun(t *testing.T, run func(modelRun)) {
-	for seed := range *jobSeeds {
+	t.Parallel()
+	for seed := range slow.Rounds(1, *jobSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			run(modelRun{rand.New(rand.NewPCG(seed, 0)), newJobStore(t), model.NewStore()})
 		})

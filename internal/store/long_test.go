@@ -74,7 +74,8 @@ func (l *changeLog) Restored(uint64)                   {}
 // Version 5 stores long values in another way, which neither callers nor watchers may notice.
 func TestLongValuesBehaveLikeShortOnes(t *testing.T) {
 	slow.Long(t)
-	for seed := range uint64(10) {
+	t.Parallel()
+	for seed := range slow.Rounds[uint64](2, 10) {
 		old, s, replica := newRedisStore(t), newRedisStore(t), newRedisStore(t)
 		var want, got changeLog
 		old.Observe(&want)

@@ -272,6 +272,7 @@ func argumentOf(o *execution.Operation, encoded []byte) string {
 // commands and is never frozen must agree on every reply and hash.
 func TestAStoreDoesWhatTheModelDoes(t *testing.T) {
 	slow.Long(t)
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		type moment struct {
 			view  io.WriterTo

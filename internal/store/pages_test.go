@@ -61,6 +61,7 @@ func (s *pagedStore) fromView(script string) execution.Reply {
 
 func TestPageIsCutOnlyIfItsRequestWouldFail(t *testing.T) {
 	slow.Long(t)
+	t.Parallel()
 	words := func(format string, count int) any {
 		return redistest.WordsOf(fmt.Sprintf(format, count))
 	}

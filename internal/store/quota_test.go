@@ -157,6 +157,7 @@ func TestQuotaLetsAQueueDrain(t *testing.T) {
 // Each loop tries to grow the data by commands that are harmless one by one.
 func TestQuotaBoundsEveryLoop(t *testing.T) {
 	slow.Long(t)
+	t.Parallel()
 	const quota, rounds, ceiling = 1 << 20, 25_000, 16<<20 + 1<<19
 	jobs := strings.Repeat("j", 500)
 	name := func(i int) string { return fmt.Sprintf("%0500d", i) }

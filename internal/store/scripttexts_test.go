@@ -19,6 +19,7 @@ import (
 // TestScriptTextsGoLeastRecentlyUsedFirst compares the table with two lists.
 func TestScriptTextsGoLeastRecentlyUsedFirst(t *testing.T) {
 	slow.Long(t)
+	t.Parallel()
 	const size = keyspace.MaxScriptsBytes / 4
 	var texts []scripting.Eval
 	for i := range 26 {

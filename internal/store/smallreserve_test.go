@@ -46,6 +46,7 @@ func (s *redisStore) addUntilRefused(commands string) uint64 {
 
 func TestSmallReserveAdmitsByKind(t *testing.T) {
 	slow.Long(t)
+	t.Parallel()
 	const never, long, short, expiring = 0, 1, 2, 3 // the number of the fills below that refuse it
 	fills := []string{"set %d v ex 9999", "sadd %d m", "set %d v ex 9"}
 	x := func(bytes int) string { return strings.Repeat("x", bytes) }

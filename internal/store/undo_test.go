@@ -169,7 +169,7 @@ func (u *undoRun) round() {
 func TestUndoRestoresTheState(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	for seed := range slow.Rounds(4, *undoSeeds) {
+	for seed := range slow.Rounds(2, *undoSeeds) {
 		t.Run("seed", func(t *testing.T) {
 			version := api.ClusterVersion - seed%(api.ClusterVersion-api.RefusalsSince+1)
 			u := undoRun{rand.New(rand.NewPCG(seed, 0)), t, store.New(), store.New(), statemachine.Context{

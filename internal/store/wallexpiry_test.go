@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone/internal/store/keyspace"
 	"github.com/drystone-store/drystone/internal/store/native"
 	"github.com/drystone-store/drystone/internal/store/redis"
+	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
 // stepWallClock begins an entry that corrects the wall clock, while no log time passes.
@@ -120,7 +121,8 @@ func TestWallExpiryOfTheLongestTTLs(t *testing.T) {
 // The wall clock jumps both ways, while more keys expire than an entry removes. A key must be valid
 // exactly until the wall clock first reaches its end, also on a node that restores snapshots.
 func TestWallExpiryUnderClockJumps(t *testing.T) {
-	for seed := range uint64(5) {
+	t.Parallel()
+	for seed := range slow.Rounds[uint64](1, 5) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		s, twin := newCurrentStore(t), newCurrentStore(t)
 		var ends []uint64 // for each key, by its number

@@ -163,12 +163,17 @@ var days = func() (all []day) {
 // that), and everything that is documented comes to pass.
 func TestEveryOperation(t *testing.T) {
 	slow.Long(t)
-	for _, o := range apitest.StoreDocument().Operations {
+	const sampleEvery = 4 // a quick run sends the requests of one operation in four
+	for i, o := range apitest.StoreDocument().Operations {
+		if len(samples[o.ID]) == 0 {
+			t.Errorf("%s has no sample", o.ID)
+			continue
+		}
+		if i%sampleEvery >= slow.Rounds(1, sampleEvery) {
+			continue
+		}
 		t.Run(o.ID, func(t *testing.T) {
 			t.Parallel()
-			if len(samples[o.ID]) == 0 {
-				t.Fatal("no sample of it")
-			}
 			f := apitest.Start(t)
 			f.Call("PUT", "/v1/stacks/full", nil, "Idempotency-Key", "used")
 			f.JSON("PUT", "/v1/faults/replies/used", faultReply("a"))
