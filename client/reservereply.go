@@ -8,8 +8,11 @@ import (
 )
 
 // decodeUsual decodes the reply to a reserve if it has exactly the form that a node sends for jobs
-// with text values. Otherwise it returns false, and package json must decode the reply. Using that
-// package for every reply would take a quarter of a busy worker's CPU time.
+// with text values. Otherwise it returns false, and package json must decode the reply.
+//
+// Every job of a worker passes here. For jobs with 100 bytes of JSON, package json/v2 takes twice
+// as long (BenchmarkUsualReserve). Reading the tokens with jsontext needs as much code as this
+// file, and adds about 4 % to the CPU time in which one node and a worker drain a queue.
 func (r *reservedReply) decodeUsual(text []byte) bool {
 	s := replyScanner{rest: text, isValid: utf8.Valid(text)}
 	items := s.readItems()

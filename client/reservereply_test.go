@@ -2,6 +2,8 @@ package client
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -51,4 +53,30 @@ func FuzzUsualRefill(f *testing.F) {
 			t.Errorf("got %+v; package json gives %+v, %v", got.items, want.items, err)
 		}
 	})
+}
+
+func BenchmarkUsualReserve(b *testing.B) {
+	const field = `"name":"some words",`
+	for _, c := range []struct{ jobs, bytes int }{
+		{1, 100}, {100, 100}, {1, 2000}, {100, 2000}, {1, 1 << 20},
+	} {
+		item := fmt.Sprintf(`{"stack":"mails","lease":1234567,"value":%q,"deliveries":1,"job":7654321}`,
+			strings.Repeat(field, c.bytes/len(field)))
+		text := []byte(`{"items":[` + strings.Repeat(item+",", c.jobs-1) + item + `],"empty":false}`)
+		b.Run(fmt.Sprintf("%dx%d/usual", c.jobs, c.bytes), func(b *testing.B) {
+			for b.Loop() {
+				if !new(reservedReply).decodeUsual(text) {
+					b.Fatal("the reply does not have the usual form")
+				}
+			}
+		})
+		b.Run(fmt.Sprintf("%dx%d/jsonv2", c.jobs, c.bytes), func(b *testing.B) {
+			for b.Loop() {
+				var reply reservedReply
+				if jsonv2.Unmarshal(text, &reply) != nil || reply.convert() != nil {
+					b.Fatal("cannot decode the reply")
+				}
+			}
+		})
+	}
 }
