@@ -13,7 +13,8 @@ import (
 
 // syntaxOnly leaves two checks to the parser, which can name the field in its error. It also lets a
 // hash repeat a field with the same value.
-var syntaxOnly = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+var syntaxOnly = json.JoinOptions(
+	jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 // rawJSON is one valid JSON value, or nil for a field that is absent.
 type rawJSON []byte
