@@ -99,6 +99,7 @@ func (h *run) report(finding string) {
 // broken says which invariant does not hold after something was done; "": all do.
 func (h *run) broken(what string) string {
 	if h.holds != nil {
+		defer h.now.DropCheckpoint() // an invariant may change the state, as when it fills a cache
 		if err := h.holds(h.now.State()); err != nil {
 			return fmt.Sprintf("after %s: %v", what, err)
 		}

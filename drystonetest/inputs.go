@@ -17,7 +17,7 @@ import (
 // Began returns the value of Context.Now at which every [Machine] and every history of [Check]
 // starts. A history covers about a minute, and may jump to a timer deadline up to a year ahead. Use
 // Began in [Inputs] to generate dates that pass during the history.
-func Began() time.Time { return application.TestEpoch }
+func Began() time.Time { return time.UnixMilli(1_800_000_000_000).UTC() }
 
 // Inputs makes [Check] and [Upgrade] call the operation o with inputs from next, in this test and
 // its subtests. By default, inputs are drawn from a few mostly small values, and from earlier

@@ -128,11 +128,21 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 	return json.Unmarshal(reply[1:], out)
 }
 
-// underTest returns a copy of an application's declarations in which panics reach the test.
+// underTest returns a copy of an application's declarations in which panics reach the test, and
+// Context.Now is never zero.
 func underTest[S any](public *drystone.App[S]) *application.App {
 	app := *application.Of(public)
-	app.UnderTest = true
+	app.Clock = testClock
+	app.OnPanic = repanic
 	return &app
+}
+
+// testClock is the log's wall clock. A simulated cluster may lack one, and then counts from Began.
+func testClock(unixMs uint64, logTime time.Duration) time.Time {
+	if unixMs == 0 {
+		return Began().Add(logTime)
+	}
+	return time.UnixMilli(int64(unixMs)).UTC()
 }
 
 // readResult returns a pointer to the result in a reply. If the operation refused the call, it

@@ -3,6 +3,9 @@ package drystonetest
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -72,4 +75,46 @@ func TestMachinePanicsAtAChangeBeforeAnError(t *testing.T) {
 			_ = c.machine.Write(t.Context(), c.operation, "a", nil)
 		})
 	}
+}
+
+// A node recovers from each of these panics. In a test they reach the caller, with their stacks.
+func TestMachinePassesPanicsOn(t *testing.T) {
+	fail := func(_ *board, _ *drystone.Context, name string) (string, error) {
+		return initial(name), nil
+	}
+	app := drystone.New[board]("board")
+	drystone.Write(app, "write", fail)
+	drystone.Read(app, "read", fail)
+	drystone.WriteWhen(app, "wait", func(_ *board, name string) bool { return initial(name) == "" },
+		func(*board, *drystone.Context, string) (string, error) { return "", nil })
+	for _, operation := range []string{"write", "read", "wait"} {
+		t.Run(operation, func(t *testing.T) {
+			defer func() {
+				_, isOriginal := recover().(runtime.Error)
+				if stack := string(debug.Stack()); !isOriginal || !strings.Contains(stack, ".initial(") {
+					t.Errorf("the panic has lost its value or its frames:\n%s", stack)
+				}
+			}()
+			_ = NewMachine(app).Write(t.Context(), operation, "", nil)
+		})
+	}
+}
+
+// An invariant that changes the state must not make Check blame the application's snapshots.
+func TestInvariantMayChangeTheState(t *testing.T) {
+	type counter struct{ N, Checks int }
+	app := drystone.New[counter]("counter")
+	drystone.Write(app, "add", func(c *counter, _ *drystone.Context, by int) (int, error) {
+		c.N += by
+		return c.N, nil
+	})
+	app.Timer(func(*counter, *drystone.Context) time.Duration { return 0 })
+	all := underTest(app)
+	h := newRun(t, all, rand.New(rand.NewPCG(1, 0)), newTally(all))
+	h.holds = func(state any) error {
+		state.(*counter).Checks++
+		return nil
+	}
+	h.upgrade()
+	h.steps(5)
 }

@@ -9,6 +9,10 @@ import (
 	"github.com/drystone-store/drystone"
 )
 
+// repanic lets a panic that the state machine has recovered reach the test. It is called from the
+// deferred function, so the new panic's stack includes the frames of the first.
+func repanic(value any) { panic(value) }
+
 // userFrames returns the stack of the current panic, from where it began up to the framework's call
 // of the application. Call it from the deferred function that has recovered.
 func userFrames() string {
@@ -27,7 +31,7 @@ func userFrames() string {
 		switch {
 		case isOurs && own.Len() > 0:
 			return own.String()
-		case isOurs && strings.HasPrefix(rest, "/drystonetest."):
+		case isOurs && strings.HasPrefix(rest, "/drystonetest.") && rest != "/drystonetest.repanic":
 			more = false // the framework itself has panicked
 		case !isOurs && !strings.HasPrefix(f.Function, "runtime.") &&
 			!strings.HasPrefix(f.Function, "internal/"):

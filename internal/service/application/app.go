@@ -27,10 +27,15 @@ type App struct {
 
 	// CompareInterval is how often the nodes compare their states.
 	CompareInterval time.Duration
-	// UnderTest is set in tests, and has two effects. Panics in the application's code are not
-	// recovered, so they fail the test. And if the log has no wall-clock time yet, Context.Now is
-	// TestEpoch plus the log time.
-	UnderTest bool
+
+	// Clock returns Context.Now, from the log's wall clock in ms since 1970 and the log time. unixMs
+	// is 0 while the log has no wall clock. Only package drystonetest replaces Clock.
+	Clock func(unixMs uint64, logTime time.Duration) time.Time
+	// OnPanic receives the value of each panic that a Machine recovers from the application's code,
+	// before any rollback, and while the stack still has the frames that panicked. It also receives
+	// the findings of CheckRefusals. On a node it does nothing; in package drystonetest it panics.
+	OnPanic func(value any)
+
 	// RoundsFloats lets this release read a float64 of an earlier release into a float32. Only
 	// drystonetest.Upgrade sets it, so that the test logs such a change of type instead of failing.
 	RoundsFloats bool
@@ -73,12 +78,18 @@ type Context struct {
 	Version int
 }
 
-// TestEpoch is the wall-clock time at log time 0 in tests.
-var TestEpoch = time.UnixMilli(1_800_000_000_000).UTC()
+// logClock is the default of App.Clock. It returns the zero time while the log has no wall clock.
+func logClock(unixMs uint64, _ time.Duration) time.Time {
+	if unixMs == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(unixMs)).UTC()
+}
 
 // New returns an application whose state has type S.
 func New[S any](name string) *App {
-	a := &App{Name: name, CompareInterval: defaultCompareInterval}
+	a := &App{Name: name, CompareInterval: defaultCompareInterval, Clock: logClock}
+	a.OnPanic = func(any) {}
 	a.newState = func() any { return new(S) }
 	a.stateType, a.stateErr = exact.For[S]()
 	return a

@@ -188,15 +188,10 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 
 // context returns the Context that is passed to the application's operations, timer and upgrades.
 func (m *Machine) context(ctx *statemachine.Context) Context {
-	c := Context{
-		Op: m.Op, LogTime: time.Duration(ctx.LogTime) * time.Millisecond, Version: m.version(),
+	logTime := time.Duration(ctx.LogTime) * time.Millisecond
+	return Context{
+		Op: m.Op, LogTime: logTime, Now: m.app.Clock(ctx.Now, logTime), Version: m.version(),
 	}
-	if ctx.Now > 0 {
-		c.Now = time.UnixMilli(int64(ctx.Now)).UTC()
-	} else if m.app.UnderTest {
-		c.Now = TestEpoch.Add(c.LogTime)
-	}
-	return c
 }
 
 // version returns the version of the state.

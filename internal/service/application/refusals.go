@@ -36,7 +36,7 @@ type refusalMistake struct {
 // It must be called before the node starts.
 func (i *Instance) CheckRefusals() { i.refusals = &refusalCheck{} }
 
-// CheckRefusals is like Instance.CheckRefusals. With App.UnderTest, such a write panics.
+// CheckRefusals is like Instance.CheckRefusals. App.OnPanic receives each finding.
 func (m *Machine) CheckRefusals() { m.instance.CheckRefusals() }
 
 // stateCopy holds the state from before a write in one of two forms, or in none. A frozen state is
@@ -88,9 +88,7 @@ func (m *Machine) checkRefusal(o *Operation, before stateCopy, reply []byte) {
 	finding := fmt.Sprintf("the operation %s has changed the field %s, and then returned the error "+
 		"%s (%s). The change is kept", o.Name, field, refused.Code, refused.Detail)
 	const advice = ". An operation that returns an error must leave the state unchanged"
-	if m.app.UnderTest {
-		panic("drystone: " + finding + advice)
-	}
+	m.app.OnPanic("drystone: " + finding + advice)
 	check.mistakes.Store(o.Name, refusalMistake{bytes.Clone(reply), finding + "."})
 	if m.log != nil {
 		m.log.Error(finding + advice)

@@ -72,9 +72,6 @@ const largeCopyTime = 10 * time.Millisecond
 func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []byte) (
 	reply []byte, ok bool,
 ) {
-	if m.app.UnderTest {
-		return m.runStep(ctx, kind, command), true
-	}
 	if m.undo.header == nil {
 		m.checkpoint()
 	}
@@ -87,6 +84,7 @@ func (m *Machine) tryStep(ctx *statemachine.Context, kind stepKind, command []by
 	}
 	defer func() {
 		if value := recover(); value != nil {
+			m.app.OnPanic(value)
 			m.logStepPanic(s, value)
 			m.rollBack()
 			m.skip(s.at, id)
@@ -122,11 +120,15 @@ func (m *Machine) checkpoint() {
 		m.undo.state = m.app.stateType.Freeze(m.state)
 	}
 	m.undo.checkpointTime = time.Since(start)
-	if m.app.Freeze == nil && !m.app.UnderTest &&
+	if m.app.Freeze == nil &&
 		(m.undo.checkpointTime > time.Millisecond/10 || m.instance.advice.Load() != "") {
 		m.adviseOnSize()
 	}
 }
+
+// DropCheckpoint must be called after the state may have changed outside a step, through State.
+// The undo log lacks such a change, so the next snapshot would lack it too.
+func (m *Machine) DropCheckpoint() { m.undo = undoLog{} }
 
 // rollBack undoes the partial changes of a step that panicked. It restores the last checkpoint, and
 // replays the steps that completed after it.
@@ -160,14 +162,13 @@ func (m *Machine) replay(s *step) {
 // function, which do not change the state, so there is nothing to roll back. encoded is the command
 // or query; it is used only to name the operation when the panic is logged.
 func (m *Machine) tryRead(encoded []byte, read func()) (ok bool) {
-	if !m.app.UnderTest {
-		defer func() {
-			if value := recover(); value != nil {
-				m.logPanic(m.app.describe(encoded)+" panicked while reading the state", value)
-				ok = false
-			}
-		}()
-	}
+	defer func() {
+		if value := recover(); value != nil {
+			m.app.OnPanic(value)
+			m.logPanic(m.app.describe(encoded)+" panicked while reading the state", value)
+			ok = false
+		}
+	}()
 	read()
 	return true
 }

@@ -54,7 +54,7 @@ func (m *Machine) Snapshot() io.WriterTo {
 // unless the last one is current, so that the view can share the checkpoint's copy of the state.
 // Replacing the old checkpoint also frees the data that was deleted since then.
 func (m *Machine) freeze() io.WriterTo {
-	if m.undo.header == nil || len(m.undo.steps) > 0 || m.app.UnderTest {
+	if m.undo.header == nil || len(m.undo.steps) > 0 {
 		m.checkpoint()
 	}
 	if m.app.Freeze != nil {
@@ -67,11 +67,9 @@ func (m *Machine) freeze() io.WriterTo {
 
 // freezeCustom calls App.Freeze. If that panics, it returns a view that cannot be written.
 func (m *Machine) freezeCustom() (frozen io.WriterTo) {
-	if m.app.UnderTest {
-		return m.app.Freeze(m.state)
-	}
 	defer func() {
 		if p := recover(); p != nil {
+			m.app.OnPanic(p)
 			frozen = failedView{statemachine.EncoderPanic(p)}
 		}
 	}()
