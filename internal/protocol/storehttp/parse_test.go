@@ -46,6 +46,19 @@ func TestStepsAreIndependent(t *testing.T) {
 	}
 }
 
+// BenchmarkReadSteps reads the transaction in which a worker acknowledges jobs and reserves more.
+func BenchmarkReadSteps(b *testing.B) {
+	body := []byte(`{"then":[` + strings.Repeat(`{"do":"ack","lease":1234567,"stack":"jobs"},`, 50) +
+		`{"count":50,"do":"reserve","lease_ms":30000,"stacks":["jobs"]}]}`)
+	b.ReportAllocs()
+	for b.Loop() {
+		var steps []native.Step
+		if e := webjson.ReadObject(body, listField("then", &steps, new(stepReader).read)); e != nil {
+			b.Fatal(e)
+		}
+	}
+}
+
 // FuzzIfMatch checks that an accepted header names only revisions that occur in it.
 func FuzzIfMatch(f *testing.F) {
 	for _, s := range []string{"*", `"r12"`, `W/"r1", "x,y", r3`, `"r01"`, `"`, ",,", "r99999999999999999999"} {

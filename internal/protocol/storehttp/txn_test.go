@@ -109,8 +109,11 @@ func TestTransactionAdvice(t *testing.T) {
 		`{"do":"pop","stack":"a" "count":1}`:                  "expected a comma",
 		`{"do":"pop","stack":"a","do":"put"}`:                 "given twice",
 		`{"do":"get","kye":"a"}`:                              "must name its object in the field",
-		`{"do":null}`:                                         "do is null",
-		`{"op":"put","key":"a","value":"1"}`:                  "The step has no",
+		`{"do":"get","key":a}`:                                "expected a string in double quotes",
+		`{"count":1.,"do":"pop","stack":"a"}`:                 "at byte 21: invalid character",
+		`{"do":"push","stack":"a","value":"","values":[""]}`:  "both value and values",
+		`{"do":null}`:                        "do is null",
+		`{"op":"put","key":"a","value":"1"}`: "The step has no",
 	} {
 		a := f.JSON("POST", "/v1/txn", `{"then":[`+step+`]}`)
 		isMisleading := strings.Contains(a.Body, "Content-Type") || strings.Contains(a.Body, "lease_ms")

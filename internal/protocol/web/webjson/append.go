@@ -2,6 +2,7 @@ package webjson
 
 import (
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"strconv"
 	"unicode/utf8"
 )
@@ -9,50 +10,16 @@ import (
 // Responses are encoded by hand, without reflection, so the same result always gives the same
 // bytes.
 
-const hexDigits = "0123456789abcdef"
-
 // AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD.
 func AppendString(dst []byte, s string) []byte {
-	return append(appendEscaped(append(dst, '"'), s), '"')
+	dst, _ = jsontext.AppendQuote(dst, s) // the error only reports that replacement
+	return dst
 }
 
-// appendEscaped appends the content of a JSON string, without its quotes.
+// appendEscaped is like AppendString, but omits the quotes.
 func appendEscaped[V string | []byte](dst []byte, s V) []byte {
-	start := 0
-	for i := 0; i < len(s); {
-		c := s[i]
-		if c >= utf8.RuneSelf {
-			r, n := utf8.DecodeRuneInString(string(s[i:min(len(s), i+utf8.UTFMax)]))
-			if r == utf8.RuneError && n == 1 {
-				dst = append(dst, s[start:i]...)
-				dst = append(dst, "\ufffd"...)
-				start = i + 1
-			}
-			i += n
-			continue
-		}
-		if c >= ' ' && c != '"' && c != '\\' {
-			i++
-			continue
-		}
-		dst = append(dst, s[start:i]...)
-		switch c {
-		case '"', '\\':
-			dst = append(dst, '\\', c)
-		case '\n':
-			dst = append(dst, `\n`...)
-		case '\t':
-			dst = append(dst, `\t`...)
-		case '\r':
-			dst = append(dst, `\r`...)
-		default:
-			dst = append(dst, `\u00`...)
-			dst = append(dst, hexDigits[c>>4], hexDigits[c&15])
-		}
-		i++
-		start = i
-	}
-	return append(dst, s[start:]...)
+	quoted, _ := jsontext.AppendQuote(dst, s)
+	return append(quoted[:len(dst)], quoted[len(dst)+1:len(quoted)-1]...)
 }
 
 // AppendValue appends a value as a JSON string, in base64 if inBase64 is set.

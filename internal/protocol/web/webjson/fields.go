@@ -1,7 +1,8 @@
 package webjson
 
 import (
-	"math"
+	"bytes"
+	"encoding/base64"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,23 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
+
+// invalid returns the error for well-formed JSON with a value that is not allowed.
+func invalid(format string, args ...any) *gateway.Error {
+	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
+}
+
+func unknownField(name string, fields []Field) *gateway.Error {
+	valid := "this object has no fields"
+	if len(fields) > 0 {
+		var names []string
+		for _, f := range fields {
+			names = append(names, f.Name)
+		}
+		valid = "this object accepts " + words.List(names)
+	}
+	return gateway.Errorf(gateway.CodeUnknownField, "Unknown field %s; %s.", words.Quote(name), valid)
+}
 
 // String returns a field that holds a string.
 func String(name string, dst *string) Field {
@@ -57,6 +75,20 @@ func (r *Reader) storedValue() ([]byte, *gateway.Error) {
 	return r.string("a string")
 }
 
+// DecodeBase64 decodes each of the values from base64, in place.
+func DecodeBase64(values [][]byte) *gateway.Error {
+	for i, v := range values {
+		out := make([]byte, base64.StdEncoding.DecodedLen(len(v)))
+		n, err := base64.StdEncoding.Strict().Decode(out, v)
+		if err != nil || bytes.ContainsAny(v, "\r\n") { // Decode silently skips line breaks
+			return invalid("values[%d] is not valid base64: use the alphabet with + and /, padding with "+
+				"=, and no line breaks.", i)
+		}
+		values[i] = out[:n]
+	}
+	return nil
+}
+
 // TooManyValues returns the error for a request with more than limit values.
 func TooManyValues(limit int) *gateway.Error {
 	e := gateway.Errorf(api.CodeValueTooLarge, "One request may have at most %d values.", limit)
@@ -89,6 +121,25 @@ func Uint(name string, dst *uint64, minimum uint64) Field {
 	return Field{name, func(r *Reader) *gateway.Error { return r.Uint(name, dst, minimum) }}
 }
 
+// Uint reads an integer of at least minimum into dst. field is the name used in error messages.
+func (r *Reader) Uint(field string, dst *uint64, minimum uint64) *gateway.Error {
+	digits, ok := r.number()
+	if len(digits) == 0 {
+		return r.syntaxError("%s must be a number, without quotes.", field)
+	}
+	n, err := strconv.ParseUint(string(digits), 10, 64)
+	if !ok || err != nil || n < minimum {
+		hint := ""
+		if bytes.ContainsAny(digits, ".eE") {
+			hint = ", without a fraction or exponent"
+		}
+		return invalid("%s is %.40s; it must be an integer of at least %d%s.", field, digits, minimum,
+			hint)
+	}
+	*dst = n
+	return nil
+}
+
 // Uints returns a field that holds an array of at most limit positive integers.
 func Uints(name string, dst *[]uint64, limit int) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
@@ -106,23 +157,16 @@ func Uints(name string, dst *[]uint64, limit int) Field {
 // Int returns a field that holds a signed 64-bit integer.
 func Int(name string, dst *int64) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
-		start, minimum := r.pos, uint64(0)
-		negative := r.peek() == '-'
-		if negative {
-			r.pos++
-			minimum = 1
+		digits, ok := r.number()
+		if len(digits) == 0 {
+			return r.syntaxError("%s must be a number, without quotes.", name)
 		}
-		var n uint64
-		switch e := r.Uint(name, &n, minimum); {
-		case e != nil && e.Code == gateway.CodeBadJSON:
-			return e
-		case e != nil || n > math.MaxInt64 && !(negative && n == 1<<63):
+		n, err := strconv.ParseInt(string(digits), 10, 64)
+		if !ok || err != nil || string(digits) == "-0" {
 			return invalid("%s is %.40s; it must be a 64-bit integer, without a fraction or exponent.", name,
-				r.data[start:r.pos])
+				digits)
 		}
-		if *dst = int64(n); negative {
-			*dst = -*dst
-		}
+		*dst = n
 		return nil
 	}}
 }
@@ -130,11 +174,13 @@ func Int(name string, dst *int64) Field {
 // Fraction returns a field that holds a number from 0 to 1.
 func Fraction(name string, dst *float64) Field {
 	return Field{name, func(r *Reader) *gateway.Error {
-		digits := r.numeral()
-		var err error
-		if *dst, err = strconv.ParseFloat(digits, 64); err != nil || !(*dst >= 0 && *dst <= 1) {
-			return invalid("%s is %.40s; it must be a number from 0 to 1, without quotes.", name, digits)
+		digits, ok := r.number()
+		n, err := strconv.ParseFloat(string(digits), 64)
+		if !ok || err != nil || n < 0 || n > 1 {
+			return invalid("%s is %.40s; it must be a number from 0 to 1, such as 0.5, without quotes.",
+				name, digits)
 		}
+		*dst = n
 		return nil
 	}}
 }

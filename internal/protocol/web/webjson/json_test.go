@@ -98,13 +98,20 @@ func FuzzAppendString(f *testing.F) {
 // Errors name the place.
 func TestJSONErrors(t *testing.T) {
 	for in, want := range map[string]string{
-		``:                      "Invalid JSON at byte 1: expected an object, such as {…}.",
-		`{"values":["a" "b"]}`:  "Invalid JSON at byte 16: expected a comma or ].",
-		`{"end":"a","end":"b"}`: "Invalid JSON at byte 12: the field \"end\" is given twice.",
-		`{"end":7}`:             "Invalid JSON at byte 8: expected a string in double quotes.",
-		`{} {}`:                 "Invalid JSON at byte 4: unexpected data after the end of the object.",
-		`{"nd":"a"}`:            "Unknown field \"nd\"; this object accepts values, end, encoding and count.",
-		`{"count":"1"}`:         "Invalid JSON at byte 10: count must be a number, without quotes.",
+		``:                        "Invalid JSON at byte 1: expected an object, such as {…}.",
+		`{"values":["a" "b"]}`:    "Invalid JSON at byte 16: expected a comma or ].",
+		`{"end":"a","end":"b"}`:   "Invalid JSON at byte 12: the field \"end\" is given twice.",
+		`{"end":7}`:               "Invalid JSON at byte 8: expected a string in double quotes.",
+		`{} {}`:                   "Invalid JSON at byte 4: unexpected data after the end of the object.",
+		`{"nd":"a"}`:              "Unknown field \"nd\"; this object accepts values, end, encoding and count.",
+		`{"count":"1"}`:           "Invalid JSON at byte 10: count must be a number, without quotes.",
+		`{end:"a"}`:               "Invalid JSON at byte 2: expected a field name in double quotes.",
+		`{"end" "a"}`:             "Invalid JSON at byte 8: expected a colon.",
+		`{"end":"a"]`:             "Invalid JSON at byte 11: expected a comma or }.",
+		`{"end":"a`:               "Invalid JSON at byte 10: unterminated string.",
+		"{\"end\":\"\n\"}":        `Invalid JSON at byte 9: a control character must be escaped as \u000a.`,
+		"\ufeff" + `{"end":"\x"}`: "Invalid JSON at byte 12: invalid escape sequence `\\x` in string.",
+		`{"count":007}`:           "count is 007; it must be an integer of at least 0.",
 	} {
 		if _, err := readPushBody([]byte(in)); err == nil || err.Detail != want {
 			t.Errorf("%s: %v, want %s", in, err, want)

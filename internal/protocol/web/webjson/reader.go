@@ -1,26 +1,33 @@
 // Package webjson parses the JSON bodies of HTTP requests strictly, and encodes responses in
-// chunks.
+// chunks. Package jsontext reads the tokens and escapes the strings.
 //
-// encoding/json is unsuitable for both. It accepts unknown and duplicate fields and replaces
-// invalid UTF-8, which would silently drop a misspelled option or change a value. It also builds a
-// whole response in memory, where escaping can make the values six times as large.
+// Unmarshalling into a struct would not do, because the valid fields are known only at run time,
+// and an error must list them. Marshalling would build a whole response in memory, where escaping
+// can make the values six times as large.
 package webjson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"errors"
 	"fmt"
-	"strconv"
-	"strings"
+	"io"
+	"slices"
+	"sync"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/words"
 	"github.com/drystone-store/drystone/internal/gateway"
 )
 
-// Reader is a position in a JSON body. Copy it to read the same part twice.
+// Reader is a position in a JSON body. It is valid only during the call that it is passed to.
 type Reader struct {
-	data []byte
-	pos  int
+	decoder jsontext.Decoder
+	input   bytes.Buffer // the decoder reads a Buffer without copying it
+	body    []byte
+	start   int // the offset in body at which input begins
+	pos     int // the offset in body of the token that is read next, or was read last
 }
 
 // Field is one optional field of an object. Read is called with the reader at the field's value.
@@ -38,14 +45,13 @@ func ReadObject(body []byte, fields ...Field) *gateway.Error {
 		return gateway.Errorf(gateway.CodeBadJSON, "The body is encoded in %s, but JSON must be UTF-8: "+
 			"`iconv -f %[1]s -t UTF-8` converts it.", e)
 	}
-	r := &Reader{data: body}
-	if bytes.HasPrefix(body, byteOrderMark) {
-		r.pos = len(byteOrderMark)
-	}
+	r := newReader(body, len(body)-len(bytes.TrimPrefix(body, byteOrderMark)))
+	defer r.release()
 	if e := r.Object(fields...); e != nil {
 		return e
 	}
-	if r.skipSpace(); r.pos < len(r.data) {
+	r.locate(noDelimiter)
+	if r.pos < len(body) {
 		return r.syntaxError("unexpected data after the end of the object.")
 	}
 	return nil
@@ -57,176 +63,184 @@ func LooksLikeObject(body []byte) bool {
 	return bytes.HasPrefix(body, []byte("{")) || charset.EncodingOf(body) != ""
 }
 
-func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
-	return gateway.Errorf(gateway.CodeBadJSON, "Invalid JSON at byte %d: %s", r.pos+1,
-		fmt.Sprintf(format, args...))
+var readers = sync.Pool{New: func() any {
+	r := new(Reader)
+	r.reset()
+	return r
+}}
+
+// newReader returns a reader at the given offset of body. The caller must release it.
+func newReader(body []byte, start int) *Reader {
+	r := readers.Get().(*Reader)
+	r.input = *bytes.NewBuffer(body[start:])
+	r.body, r.start = body, start
+	r.locate(noDelimiter)
+	return r
 }
 
-// explainNull returns e, the error for the value at r. If that value is null, it first replaces the
-// error's detail with advice. The field parser's own message, such as "must be a number, without
-// quotes", would be misleading for a null.
-func (r *Reader) explainNull(e *gateway.Error, advice string) *gateway.Error {
-	if bytes.HasPrefix(r.data[r.pos:], []byte("null")) {
-		e.Detail = r.syntaxError("%s", advice).Detail
-	}
-	return e
+func (r *Reader) release() {
+	r.reset()
+	readers.Put(r)
 }
 
-// invalid returns the error for well-formed JSON with a value that is not allowed.
-func invalid(format string, args ...any) *gateway.Error {
-	return gateway.Errorf(gateway.CodeBadRequest, format, args...)
+// reset drops the references to the body, which the pool would otherwise keep alive.
+func (r *Reader) reset() {
+	r.input, r.body = bytes.Buffer{}, nil
+	// Object finds a duplicate by the field's index, which is faster than comparing names.
+	r.decoder.Reset(&r.input, jsontext.AllowDuplicateNames(true))
 }
 
 // Object reads a JSON object that may have the given fields, of which there must be at most 64. An
 // unknown or duplicate field is an error.
 func (r *Reader) Object(fields ...Field) *gateway.Error {
-	if e := r.expect('{', "an object, such as {…}"); e != nil {
-		return e
-	}
-	if r.skipSpace(); r.peek() == '}' {
-		r.pos++
-		return nil
-	}
 	var seen uint64 // one bit for each field
-	for {
-		r.skipSpace()
-		start := r.pos
-		name, e := r.string("a field name")
-		if e != nil {
-			return e
-		}
-		i := 0
-		for i < len(fields) && fields[i].Name != string(name) {
-			i++
-		}
+	return r.members(func(name []byte) *gateway.Error {
+		i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == string(name) })
 		switch {
-		case i == len(fields):
+		case i < 0:
 			return unknownField(string(name), fields)
 		case seen&(1<<i) != 0:
-			r.pos = start
 			return r.syntaxError("the field %s is given twice.", words.Quote(string(name)))
 		}
 		seen |= 1 << i
-		if e := r.expect(':', "a colon"); e != nil {
-			return e
-		}
-		if e := r.Field(fields[i]); e != nil {
-			return e
-		}
-		if done, e := r.next('}'); done || e != nil {
-			return e
-		}
-	}
+		return r.Field(fields[i])
+	})
 }
 
-// Field reads the value at r as that of the field f.
+// Field reads the value that follows a field's name as the value of f.
 func (r *Reader) Field(f Field) *gateway.Error {
-	r.skipSpace()
-	value := *r
+	if !r.locate(':') {
+		return r.syntaxError("expected a colon.")
+	}
+	start := r.pos
 	if e := f.Read(r); e != nil {
-		return value.explainNull(e, f.Name+" is null. Give it a value, or omit the field.")
+		return r.explainNull(e, start, f.Name+" is null. Give it a value, or omit the field.")
 	}
 	return nil
-}
-
-func unknownField(name string, fields []Field) *gateway.Error {
-	valid := "this object has no fields"
-	if len(fields) > 0 {
-		var names []string
-		for _, f := range fields {
-			names = append(names, f.Name)
-		}
-		valid = "this object accepts " + words.List(names)
-	}
-	return gateway.Errorf(gateway.CodeUnknownField, "Unknown field %s; %s.", words.Quote(name), valid)
 }
 
 // Array reads an array, and calls item with the reader at each of its elements. expected describes
 // the array, such as "an array of objects", for the error message if the value is something else.
 func (r *Reader) Array(expected string, item func() *gateway.Error) *gateway.Error {
-	if e := r.expect('[', expected); e != nil {
-		return e
-	}
-	if r.skipSpace(); r.peek() == ']' {
-		r.pos++
-		return nil
-	}
-	for {
-		r.skipSpace()
-		element := *r
+	return r.elements('[', ']', expected, func() *gateway.Error {
+		start := r.pos
 		if e := item(); e != nil {
-			return element.explainNull(e, "an element of the array is null. Give it a value, or remove it.")
+			return r.explainNull(e, start,
+				"an element of the array is null. Give it a value, or remove it.")
 		}
-		if done, e := r.next(']'); done || e != nil {
-			return e
-		}
-	}
+		return nil
+	})
 }
 
-// Members passes over an object, and calls visit with the name of each field and a reader at its
-// value. It is for looking ahead: it checks little, so the caller must then read the object.
-func (r *Reader) Members(visit func(name []byte, value Reader) *gateway.Error) *gateway.Error {
-	if e := r.expect('{', "an object, such as {…}"); e != nil {
-		return e
-	}
-	r.skipSpace()
-	if r.peek() == '}' {
-		r.pos++
+// LookAhead passes over the object at r without moving r, and calls visit with the name of each
+// field until isDone reports true. visit may read the field's value with ahead.Field. LookAhead
+// checks only the syntax of the part that it passes, so the caller must then read the object.
+func (r *Reader) LookAhead(
+	visit func(name []byte, ahead *Reader) *gateway.Error, isDone func() bool,
+) *gateway.Error {
+	ahead := newReader(r.body, r.pos)
+	defer ahead.release()
+	e := ahead.members(func(name []byte) *gateway.Error {
+		before := ahead.pos
+		switch e := visit(name, ahead); {
+		case e != nil:
+			return e
+		case isDone():
+			return errDone
+		case ahead.pos != before:
+			return nil
+		}
+		_, err := ahead.decoder.ReadValue()
+		return ahead.decodingError(err)
+	})
+	if e == errDone {
 		return nil
 	}
-	for {
-		r.skipSpace()
+	return e
+}
+
+// errDone ends the loop of LookAhead.
+var errDone = new(gateway.Error)
+
+// members reads an object, and calls member after each name. member must read the value.
+func (r *Reader) members(member func(name []byte) *gateway.Error) *gateway.Error {
+	return r.elements('{', '}', "an object, such as {…}", func() *gateway.Error {
 		name, e := r.string("a field name")
 		if e != nil {
 			return e
 		}
-		if e := r.expect(':', "a colon"); e != nil {
-			return e
+		return member(name)
+	})
+}
+
+// elements reads an object or an array, and calls element with the reader at each member or item.
+func (r *Reader) elements(
+	begin, end jsontext.Kind, expected string, element func() *gateway.Error,
+) *gateway.Error {
+	if r.peek() != byte(begin) {
+		return r.syntaxError("expected %s.", expected)
+	}
+	if _, err := r.decoder.ReadToken(); err != nil {
+		return r.decodingError(err)
+	}
+	for delimiter := noDelimiter; r.decoder.PeekKind() != end; delimiter = ',' {
+		if !r.locate(delimiter) {
+			return r.syntaxError("expected a comma or %c.", end)
 		}
-		if e := visit(name, *r); e != nil {
-			return e
-		}
-		if e := r.skipValue(); e != nil {
-			return e
-		}
-		if done, e := r.next('}'); done || e != nil {
+		if e := element(); e != nil {
 			return e
 		}
 	}
+	_, err := r.decoder.ReadToken()
+	return r.decodingError(err)
 }
 
-// skipValue passes over a value of any type and depth. It checks only the value's strings.
-func (r *Reader) skipValue() *gateway.Error {
-	r.skipSpace()
-	for depth := 0; r.pos < len(r.data); {
-		c := r.peek()
-		switch {
-		case c == '"':
-			if _, e := r.string("a string"); e != nil || depth == 0 {
-				return e
-			}
-			continue
-		case c == '{' || c == '[':
-			depth++
-		case depth == 0 && strings.IndexByte(",}] \t\r\n", c) >= 0:
-			return nil
-		case c == '}' || c == ']':
-			depth--
-		}
-		r.pos++
+// string reads a string, which must be valid Unicode. The result may alias the body.
+func (r *Reader) string(expected string) ([]byte, *gateway.Error) {
+	if r.peek() != '"' {
+		return nil, r.syntaxError("expected %s in double quotes.", expected)
 	}
-	return nil
+	quoted, err := r.decoder.ReadValue()
+	if err != nil {
+		return nil, r.decodingError(err)
+	}
+	if bytes.IndexByte(quoted, '\\') >= 0 {
+		s, _ := jsontext.AppendUnquote(nil, quoted) // the decoder has validated the string
+		return s, nil
+	}
+	return slices.Clip(r.body[r.pos+1 : r.pos+len(quoted)-1]), nil
 }
 
-// next consumes a comma, or the end of an object or array, and reports whether it was the end.
-func (r *Reader) next(end byte) (bool, *gateway.Error) {
+func (r *Reader) boolean(field string) (bool, *gateway.Error) {
+	token, _ := r.decoder.ReadToken() // after an error, the token has neither kind
+	if token.Kind() != jsontext.KindTrue && token.Kind() != jsontext.KindFalse {
+		return false, r.syntaxError("%s must be true or false, without quotes.", field)
+	}
+	return token.Bool(), nil
+}
+
+// number reads a number, and returns its text. If the value is not a valid number, ok is false, and
+// text is the part that looks like one, such as 007 or +1, for the error message.
+func (r *Reader) number() (text []byte, ok bool) {
+	rest := r.body[r.pos:]
+	text = rest[:len(rest)-len(bytes.TrimLeft(rest, "0123456789+-.eE"))]
+	value, err := r.decoder.ReadValue()
+	return text, err == nil && len(value) == len(text)
+}
+
+const noDelimiter byte = 0
+
+// locate sets r.pos to the next token, and reports whether delimiter precedes it. The decoder has
+// no such offset, and treats a missing delimiter as a fault of the value that follows.
+func (r *Reader) locate(delimiter byte) bool {
+	r.pos = r.start + int(r.decoder.InputOffset())
 	r.skipSpace()
-	c := r.peek()
-	if c != end && c != ',' {
-		return false, r.syntaxError("expected a comma or %c.", end)
+	if delimiter == noDelimiter || r.peek() != delimiter {
+		return delimiter == noDelimiter
 	}
 	r.pos++
-	return c == end, nil
+	r.skipSpace()
+	return true
 }
 
 func (r *Reader) skipSpace() {
@@ -235,62 +249,50 @@ func (r *Reader) skipSpace() {
 	}
 }
 
-// peek returns the next byte without consuming it, or 0 at the end of the input. No JSON token
-// starts with a zero byte.
+// peek returns the byte at r.pos, or 0 at the end of the body. No token starts with a zero byte.
 func (r *Reader) peek() byte {
-	if r.pos == len(r.data) {
+	if r.pos == len(r.body) {
 		return 0
 	}
-	return r.data[r.pos]
+	return r.body[r.pos]
 }
 
-func (r *Reader) expect(c byte, expected string) *gateway.Error {
-	if r.skipSpace(); r.peek() != c {
-		return r.syntaxError("expected %s.", expected)
-	}
-	r.pos++
-	return nil
+// syntaxError returns the error for malformed JSON at r.pos.
+func (r *Reader) syntaxError(format string, args ...any) *gateway.Error {
+	return gateway.Errorf(gateway.CodeBadJSON, "Invalid JSON at byte %d: %s", r.pos+1,
+		fmt.Sprintf(format, args...))
 }
 
-func (r *Reader) boolean(field string) (bool, *gateway.Error) {
-	for _, literal := range []string{"true", "false"} {
-		if bytes.HasPrefix(r.data[r.pos:], []byte(literal)) {
-			r.pos += len(literal)
-			return literal == "true", nil
-		}
+// decodingError converts an error of the decoder, and adds the fix where it is not obvious. It
+// returns nil for nil.
+func (r *Reader) decodingError(err error) *gateway.Error {
+	if err == nil {
+		return nil
 	}
-	return false, r.syntaxError("%s must be true or false, without quotes.", field)
+	inString := r.peek() == '"'
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		r.pos, err = r.start+int(syntax.ByteOffset), syntax.Err
+	}
+	switch char, size := utf8.DecodeRune(r.body[r.pos:]); {
+	case inString && errors.Is(err, io.ErrUnexpectedEOF):
+		return r.syntaxError("unterminated string.")
+	case inString && char < ' ':
+		return r.syntaxError("a control character must be escaped as \\u%04x.", char)
+	case char == utf8.RuneError && size == 1:
+		return r.syntaxError("the text is not valid UTF-8: %+q. If it is Latin-1, convert it with "+
+			"`iconv -f LATIN1 -t UTF-8`. Send binary data in base64, with \"encoding\":\"base64\" for "+
+			"values or \"name_encoding\":\"base64\" for names.", r.body[max(0, r.pos-20):r.pos+1])
+	}
+	return r.syntaxError("%v.", err)
 }
 
-// Uint reads an integer of at least minimum into dst. field is the name used in error messages.
-func (r *Reader) Uint(field string, dst *uint64, minimum uint64) *gateway.Error {
-	digits := r.numeral()
-	if digits == "" {
-		return r.syntaxError("%s must be a number, without quotes.", field)
+// explainNull returns e, the error for the value at the offset start. If that value is null, it
+// first replaces the error's detail with advice. The field parser's own message, such as "must be a
+// number, without quotes", would be misleading for a null.
+func (r *Reader) explainNull(e *gateway.Error, start int, advice string) *gateway.Error {
+	if bytes.HasPrefix(r.body[start:], []byte("null")) {
+		r.pos = start
+		e.Detail = r.syntaxError("%s", advice).Detail
 	}
-	n, err := strconv.ParseUint(digits, 10, 64)
-	if err != nil || n < minimum || (len(digits) > 1 && digits[0] == '0') {
-		hint := ""
-		if strings.ContainsAny(digits, ".eE") {
-			hint = ", without a fraction or exponent"
-		}
-		return invalid("%s is %.40s; it must be an integer of at least %d%s.", field, digits, minimum,
-			hint)
-	}
-	*dst = n
-	return nil
-}
-
-// numeral consumes and returns all following characters that can occur in a JSON number, without
-// validating them.
-func (r *Reader) numeral() string {
-	start := r.pos
-	for isNumeral(r.peek()) {
-		r.pos++
-	}
-	return string(r.data[start:r.pos])
-}
-
-func isNumeral(c byte) bool {
-	return '0' <= c && c <= '9' || c == '-' || c == '+' || c == '.' || c == 'e' || c == 'E'
+	return e
 }
