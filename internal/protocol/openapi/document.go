@@ -5,7 +5,11 @@
 // service are generated: Document.AddOperation adds each of them to a Document.
 package openapi
 
-import "github.com/drystone-store/drystone/internal/base/jsonvalue"
+import (
+	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
+)
 
 // The types of this file are the objects of the OpenAPI specification, with only the fields that
 // drystone generates. An object with a Ref refers to a component, and has no other field.
@@ -134,9 +138,12 @@ func HeaderRef(name string) Header { return Header{Ref: ref("headers", name)} }
 
 func ref(kind, name string) string { return "#/components/" + kind + "/" + name }
 
+// options are those of encoding/json, which sort the keys of maps, but & and < stay as they are.
+var options = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+
 // encode returns a value as JSON. It panics on a malformed schema, which is a programming error.
 func encode(value any) []byte {
-	text, err := jsonvalue.Plain(value)
+	text, err := jsonv2.Marshal(value, options)
 	must(err)
 	return text
 }

@@ -3,6 +3,7 @@ package openapi
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 )
 
 // Merge merges parts into a JSON document, in order, and returns the result as indented JSON.
@@ -49,21 +50,30 @@ func mergeObjects(base, part Object[any]) Object[any] {
 // readValue converts JSON to an Object[any], a []json.RawMessage or, for a scalar, a
 // json.RawMessage. Scalars stay text, because a float64 would round large integers.
 func readValue(text json.RawMessage) any {
-	switch text = bytes.TrimSpace(text); {
-	case bytes.HasPrefix(text, []byte("{")):
-		var members Object[json.RawMessage]
-		must(json.Unmarshal(text, &members))
-		object := make(Object[any], len(members))
-		for i, m := range members {
-			object[i] = Member[any]{m.Name, readValue(m.Value)}
-		}
-		return object
-	case bytes.HasPrefix(text, []byte("[")):
+	switch text.Kind() {
+	case jsontext.KindBeginObject:
+		return readObject(text)
+	case jsontext.KindBeginArray:
 		var items []json.RawMessage
 		must(json.Unmarshal(text, &items))
 		return items
 	}
 	return text
+}
+
+func readObject(text json.RawMessage) (object Object[any]) {
+	d := jsontext.NewDecoder(bytes.NewReader(text), options)
+	_, err := d.ReadToken()
+	must(err)
+	for d.PeekKind() != jsontext.KindEndObject {
+		token, err := d.ReadToken()
+		must(err)
+		name := token.String() // the next read invalidates the token
+		value, err := d.ReadValue()
+		must(err)
+		object.Set(name, readValue(value.Clone()))
+	}
+	return object
 }
 
 func must(err error) {

@@ -1,9 +1,8 @@
 package openapi
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 )
 
@@ -38,34 +37,12 @@ func (o Object[V]) index(name string) int {
 	return slices.IndexFunc(o, func(m Member[V]) bool { return m.Name == name })
 }
 
-// MarshalJSON encodes the members in order.
-func (o Object[V]) MarshalJSON() ([]byte, error) {
-	text := []byte{'{'}
-	for i, m := range o {
-		if i > 0 {
-			text = append(text, ',')
-		}
-		text = fmt.Appendf(text, "%s:%s", encode(m.Name), encode(m.Value))
+// MarshalJSONTo encodes the members in order.
+func (o Object[V]) MarshalJSONTo(e *jsontext.Encoder) error {
+	must(e.WriteToken(jsontext.BeginObject))
+	for _, m := range o {
+		must(e.WriteToken(jsontext.String(m.Name)))
+		must(json.MarshalEncode(e, m.Value))
 	}
-	return append(text, '}'), nil
-}
-
-// UnmarshalJSON decodes the members of a JSON object in order.
-func (o *Object[V]) UnmarshalJSON(text []byte) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if first, err := d.Token(); err != nil || first != json.Delim('{') {
-		return fmt.Errorf("%.20q is not a JSON object", text)
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return err
-		}
-		var value V
-		if err := d.Decode(&value); err != nil {
-			return err
-		}
-		o.Set(name.(string), value)
-	}
-	return nil
+	return e.WriteToken(jsontext.EndObject)
 }
