@@ -20,10 +20,14 @@ func CheckStrings(text []byte, v any) error {
 	if !bytes.Contains(text, []byte(`\ufffd`)) {
 		return nil
 	}
-	return checkStrings(reflect.ValueOf(v))
+	return CheckValue(v)
 }
 
-func checkStrings(v reflect.Value) (err error) {
+// CheckValue is like CheckStrings for a value that another encoder has encoded without an error. It
+// always searches the whole value, and does not check the output of MarshalJSON methods.
+func CheckValue(v any) error { return checkValue(reflect.ValueOf(v)) }
+
+func checkValue(v reflect.Value) (err error) {
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil
 	}
@@ -42,7 +46,7 @@ func checkStrings(v reflect.Value) (err error) {
 	}
 	check := func(part reflect.Value) {
 		if err == nil {
-			err = checkStrings(part)
+			err = checkValue(part)
 		}
 	}
 	switch v.Kind() {
@@ -53,6 +57,9 @@ func checkStrings(v reflect.Value) (err error) {
 	case reflect.Pointer, reflect.Interface:
 		check(v.Elem())
 	case reflect.Slice, reflect.Array:
+		if v.Type().Elem() == reflect.TypeFor[byte]() {
+			return nil // binary data has no strings, and may be large
+		}
 		for i := range v.Len() {
 			check(v.Index(i))
 		}
