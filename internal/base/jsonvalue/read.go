@@ -7,11 +7,11 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -26,81 +26,43 @@ func Read(body []byte, p any) error {
 		}
 		return errors.New("the body is empty, but the operation needs " + wanted(p))
 	}
-	if len(body) > 1 && (body[0] == 0xff && body[1] == 0xfe || body[0] == 0xfe && body[1] == 0xff) {
-		return errors.New("the body is UTF-16, but JSON must be UTF-8")
-	}
 	if !utf8.Valid(body) {
-		return errors.New("the body is not valid UTF-8, which JSON requires")
-	}
-	if halfPair(body) {
-		return errors.New("a string has an unpaired surrogate escape")
+		return errors.New("the body is not valid UTF-8, which JSON requires; convert UTF-16 or " +
+			"Latin-1 with iconv")
 	}
 	// A json.RawMessage keeps spaces. Without them, equal inputs are one command, whoever sent them.
-	if compact := new(bytes.Buffer); json.Compact(compact, body) == nil {
-		body = compact.Bytes()
+	compact := jsontext.Value(body).Clone()
+	err := compact.Compact(jsontext.AllowDuplicateNames(false), jsontext.AllowInvalidUTF8(false))
+	if err != nil {
+		return explainSyntax(err, body, p)
 	}
-	text, err := reform(body, reflect.TypeOf(p).Elem(), read)
+	text, err := reform(compact, reflect.TypeOf(p).Elem(), read)
 	if err != nil {
 		return err
 	}
-	if bytes.Count(body, []byte(":")) > 1 && json.Valid(body) { // it takes two fields to repeat one
-		if name, twice := repeated(json.NewDecoder(bytes.NewReader(body))); twice {
-			return fmt.Errorf("the field %q is given twice", name)
-		}
-	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(p); err != nil {
-		return inWords(err, body, p)
-	}
-	if len(bytes.Trim(text[d.InputOffset():], " \t\r\n")) > 0 {
-		return errors.New("unexpected data after the JSON value")
+	if err := jsonv2.Unmarshal(text, p, inputOptions); err != nil {
+		return inWords(err, compact, p)
 	}
 	return nil
 }
 
-// halfPair says whether a text has half of a surrogate pair, for which encoding/json would take
-// another character.
-func halfPair(body []byte) bool {
-	high := false // the unit before needs another half
-	for i := 0; i < len(body); i++ {
-		unit := uint64(0)
-		if body[i] == '\\' {
-			if i++; i+4 < len(body) && body[i] == 'u' {
-				unit, _ = strconv.ParseUint(string(body[i+1:i+5]), 16, 16)
-				i += 4
-			}
-		}
-		if low := unit>>10 == 0xdc00>>10; low != high {
-			return true
-		}
-		high = unit>>10 == 0xd800>>10
-	}
-	return high
-}
+// inputOptions are the rules of encoding/json, by which the types of a service are declared. For
+// example, names match in any letter case.
+var inputOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 
-// repeated returns a name that an object in the next value has twice. The value must be valid.
-func repeated(d *json.Decoder) (name string, twice bool) {
-	open, _ := d.Token()
-	names := map[string]bool{}
-	for open == json.Delim('{') || open == json.Delim('[') {
-		if !d.More() {
-			_, _ = d.Token()
-			break
+// explainSyntax returns the error for a body that is not valid JSON.
+func explainSyntax(err error, body []byte, p any) error {
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		if errors.Is(err, jsontext.ErrDuplicateName) {
+			return fmt.Errorf("the field %q is given twice", syntax.JSONPointer.LastToken())
 		}
-		if open == json.Delim('{') {
-			token, _ := d.Token()
-			name, _ := token.(string)
-			if names[name] {
-				return name, true
-			}
-			names[name] = true
-		}
-		if name, twice := repeated(d); twice {
-			return name, true
-		}
+		err = syntax.Err
 	}
-	return "", false
+	if reflect.TypeOf(p).Elem().Kind() == reflect.String && body[0] != '"' {
+		return fmt.Errorf("the body is not valid JSON: a string needs double quotes, as in %q",
+			body[:min(len(body), 40)])
+	}
+	return fmt.Errorf("the body is not valid JSON: %v; the operation needs %s", err, wanted(p))
 }
 
 // UnknownField is the error of a body with a field that the type does not have.
@@ -232,22 +194,16 @@ func field(err *json.UnmarshalTypeError) string {
 	return "the field " + err.Field + ": "
 }
 
-// pathInJSON takes the names of embedded structs out of a path of fields within a type.
-func pathInJSON(t reflect.Type, path string) string {
-	names := Names(t)
-	return cmp.Or(strings.Join(slices.DeleteFunc(strings.Split(path, "."), func(name string) bool {
-		return !slices.Contains(names, name)
-	}), "."), path)
-}
+// unescapePath removes the escapes of a JSON pointer, which package json leaves in a field's path.
+var unescapePath = strings.NewReplacer("~1", "/", "~0", "~")
 
 func inWords(err error, body []byte, p any) error {
-	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	if errors.As(err, &kind) {
-		kind.Field = pathInJSON(reflect.TypeOf(p), declaredPath(reflect.TypeOf(p), kind.Field))
+		kind.Field = unescapePath.Replace(kind.Field)
 	}
 	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok && kind != nil {
-		return corrupt // Go 1.26 returns it as it is, and Go 1.27 wraps it
+		return fmt.Errorf("%s%w", field(kind), corrupt)
 	}
 	switch {
 	case errors.As(err, &kind) && kind.Value != "number" &&
@@ -268,13 +224,6 @@ func inWords(err error, body []byte, p any) error {
 			return within
 		}
 		return &UnknownField{name, whole, wanted(p)}
-	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF):
-		if reflect.TypeOf(p).Elem().Kind() == reflect.String && body[0] != '"' {
-			return fmt.Errorf("the body is not valid JSON: a string needs double quotes, as in %q",
-				body[:min(len(body), 40)])
-		}
-		return fmt.Errorf("the body is not valid JSON (%s); the operation needs %s",
-			strings.TrimPrefix(err.Error(), "json: "), wanted(p))
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
 }

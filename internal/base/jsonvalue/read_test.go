@@ -9,6 +9,8 @@ import (
 type pair struct{ Key, Value string }
 
 func TestJSON(t *testing.T) {
+	const notUTF8 = "the body is not valid UTF-8, which JSON requires; convert UTF-16 or Latin-1 " +
+		"with iconv"
 	type lease struct {
 		For   time.Duration `json:"for"`
 		Names map[string]time.Duration
@@ -29,31 +31,38 @@ func TestJSON(t *testing.T) {
 		{"true", new(*struct{}), "the body is a boolean, but the operation needs no input"},
 		{"-1", new(uint64), "number -1 is invalid: it must be a non-negative integer"},
 		{"5.5", new(int), "number 5.5 is invalid: it must be an integer"},
-		{"\xff\xfe5\x00", new(int), "the body is UTF-16, but JSON must be UTF-8"},
-		{"\"\xff\"", new(string), "the body is not valid UTF-8, which JSON requires"},
+		{"\xff\xfe5\x00", new(int), notUTF8},
+		{"\"\xff\"", new(string), notUTF8},
 		{`"\ud83d\ude00\\ud83d"`, new(string), `"😀\\ud83d"`},
-		{`["\ud83d"]`, new([]string), "a string has an unpaired surrogate escape"},
-		{`"\ude00\ud83d"`, new(string), "a string has an unpaired surrogate escape"},
-		{"5 6", new(int), "unexpected data after the JSON value"},
+		{`["\ud83d"]`, new([]string), "the body is not valid JSON: invalid surrogate pair `\\ud83d\"]` " +
+			`in string; the operation needs an array, as in ["x"]`},
+		{`"\ude00\ud83d"`, new(string), "the body is not valid JSON: invalid surrogate pair " +
+			"`\\ude00\\ud83d` in string; the operation needs a string, as in \"x\""},
+		{"5 6", new(int), "the body is not valid JSON: invalid character '6' after top-level value; " +
+			"the operation needs an integer"},
 		{`{"key":"a","wert":1}`, new(pair),
 			`unknown field "wert"; the operation needs an object, as in {"Key":…,"Value":…}`},
 		{`{"all":[{"key":"a"},{"wert":1}]}`, new(struct{ All []*pair }),
 			`unknown field "wert"; all needs an object, as in {"Key":…,"Value":…}`},
-		{`{"key":1}`, new(struct{ pair }), `the field Key is a number, but must be a string, as in "x"`},
+		{`{"key":1}`, new(struct{ pair }), `the field key is a number, but must be a string, as in "x"`},
 		{"null", new([]int), "[]"},
 		{`{"a&b":null,"c":["null"]}`, new(map[string][]string), `{"a&b":[],"c":["null"]}`},
 		{`[null,{"a":null}]`, new([]json.RawMessage), `[null,{"a":null}]`},
 		{`[null,[null]]`, new([]any), `[null,[null]]`},
 		{`{"for":"1s"}`, new(struct{ lease }), `{"for":"1s","Names":{},"Next":null}`},
-		{`{"key":1}`, new(pair), `the field Key is a number, but must be a string, as in "x"`},
-		{`{"next":{"names":[]}}`, new(lease), "the field Next.Names is an array, but must be an object, as in {}"},
-		{`{"n":"5"}`, new(struct{ N int }), "the field N is a string, but must be an integer"},
-		{`{"n":5.5}`, new(struct{ N *int }), "the field N is 5.5, but must be an integer"},
-		{`{"n":[1,"a"]}`, new(struct{ N []uint8 }), "the field N is a string, but must be a non-negative integer"},
+		{`{"key":1}`, new(pair), `the field key is a number, but must be a string, as in "x"`},
+		{`{"next":{"names":[]}}`, new(lease), "the field next.names is an array, but must be an object, as in {}"},
+		{`{"n":"5"}`, new(struct{ N int }), "the field n is a string, but must be an integer"},
+		{`{"n":5.5}`, new(struct{ N *int }), "the field n is 5.5, but must be an integer"},
+		{`{"n":[1,"a"]}`, new(struct{ N []uint8 }), "the field n.1 is a string, but must be a non-negative integer"},
 		{`{"key":"a","key":"b"}`, new(pair), `the field "key" is given twice`},
+		{`{"a/b":1,"a\u002fb":2}`, new(map[string]int), `the field "a/b" is given twice`},
+		{`{"key":"a","Key":"b"}`, new(pair), `{"Key":"b","Value":""}`},
+		{`{"a/~":{"b":"YQ"}}`, new(map[string]struct{ B []byte }),
+			"the field a/~.b: illegal base64 data at input byte 0"},
 		{`[{"a":[{"b":1,"b":2}]}]`, new([]any), `the field "b" is given twice`},
 		{`[{"a":1},{"a":1}]`, new([]map[string]int), `[{"a":1},{"a":1}]`},
-		{`{"n":5}`, new(struct{ N []string }), `the field N is a number, but must be an array, as in ["x"]`},
+		{`{"n":5}`, new(struct{ N []string }), `the field n is a number, but must be an array, as in ["x"]`},
 		{`"2 minutes"`, new(time.Duration), `"2m0s"`},
 		{`"1m"`, new(time.Duration), `"1m0s"`},
 		{"60", new(time.Duration), `60 is not a duration: use a string, such as "30s"`},
