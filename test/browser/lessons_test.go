@@ -3,11 +3,15 @@ package browser
 import (
 	"flag"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/core/api"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 )
 
 var slowMotion = flag.Bool("slow-motion", false, "do not skip ahead in the steps of lessons")
@@ -22,6 +26,7 @@ func TestLiveLessons(t *testing.T) {
 	for _, nodes := range sizes {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			url := cluster(t, nodes)
+			awaitOriginsAccepted(t, url)
 			p := open(t, url+"#lesson=split-vote", 1366, 768)
 			p.says("Break some links")
 			p.says(fmt.Sprintf("All %d nodes respond", nodes))
@@ -29,6 +34,37 @@ func TestLiveLessons(t *testing.T) {
 			p.takeLessons(t, fmt.Sprint("live", nodes), p.status(url).Members)
 		})
 	}
+}
+
+// awaitOriginsAccepted waits until every member accepts requests from the page at url. A node does
+// so only once it has learnt the page's address, and the browser logs a refusal as an error.
+func awaitOriginsAccepted(t *testing.T, url string) {
+	origin := strings.TrimSuffix(url, "/")
+	c := must(client.New(client.Options{Endpoints: []string{origin}}))(t)
+	defer c.Close()
+	poll.Succeeds(t, "all members accept the page", func() error {
+		status, err := c.Status(t.Context(), client.StatusOptions{})
+		if err != nil {
+			return err
+		}
+		for _, member := range status.Members {
+			probe := "http://" + strings.TrimPrefix(member.HTTP, "http://") + "/livez"
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, probe, nil)
+			if err != nil {
+				return err
+			}
+			request.Header.Set("Origin", origin)
+			reply, err := http.DefaultClient.Do(request)
+			if err != nil {
+				return err
+			}
+			reply.Body.Close()
+			if reply.Header.Get("Access-Control-Allow-Origin") != origin {
+				return fmt.Errorf("node %d does not accept the origin %s", member.ID, origin)
+			}
+		}
+		return nil
+	})
 }
 
 // The list of faults is older than the events that arrive while it is fetched, and lacks the faults
