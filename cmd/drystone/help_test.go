@@ -94,11 +94,11 @@ func TestSuggestions(t *testing.T) {
 		"psuh work 1":              "push",
 		"kv set a b":               "put",
 		"set a b":                  "kv put or settings set",
-		"key set a b":              "dev or kv",
+		"key set a b":              "kv",
 		"enqueue jobs 1":           "push",
-		"stack dequeue jobs":       "drystone pop",
+		"stack dequeue jobs":       "drystone pop --bottom",
 		"unpause jobs":             "resume",
-		"RPUSH jobs 1":             "push",
+		"RPUSH jobs 1":             "push --bottom",
 		"stack del jobs":           "delete",
 		"stack remove jobs":        "",
 		"stack stack":              "",
@@ -114,8 +114,10 @@ func TestSuggestions(t *testing.T) {
 func TestSynonymsNameCommands(t *testing.T) {
 	slow.Long(t)
 	for command, words := range synonyms {
-		for _, word := range words {
-			if _, message := runLine(t, word, cli.ExitUsage); !strings.Contains(message, "mean "+command) {
+		for _, entry := range words {
+			word, flags, _ := strings.Cut(entry, " ")
+			_, message := runLine(t, word, cli.ExitUsage)
+			if !strings.Contains(message, strings.TrimSpace("mean "+command+" "+flags)) {
 				t.Errorf("%s does not suggest %s: %s", word, command, message)
 			}
 		}

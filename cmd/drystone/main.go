@@ -44,7 +44,8 @@ var engines = cli.Engines{
 // synonyms has the words that other queues and Redis use for a command. By spelling alone, some of
 // them resemble a command with another effect: enqueue and requeue, or unpause and pause.
 var synonyms = map[string][]string{
-	"push": {"enqueue", "lpush", "rpush"}, "pop": {"dequeue", "lpop", "rpop"}, "top": {"peek"},
+	"push": {"enqueue", "lpush", "rpush --bottom"},
+	"pop":  {"dequeue --bottom", "lpop", "rpop --bottom"}, "top": {"peek"}, "kv": {"key"},
 	"work": {"consume"}, "requeue": {"retry"}, "resume": {"unpause"}, "limit": {"throttle"},
 	"size": {"llen"}, "stack items": {"lrange"}, "kv put": {"set"}, "kv delete": {"del"},
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -38,10 +37,23 @@ func commandsCalled(c *cobra.Command, name string) (paths []string) {
 		candidates = append(candidates, c.Root().Commands()...)
 	}
 	for _, other := range candidates {
-		matches := other.Name() == name || slices.Contains(other.SuggestFor, strings.ToLower(name))
+		flags, matches := matchCommand(other, name)
 		if matches && other != c && other.IsAvailableCommand() {
-			paths = append(paths, strings.TrimPrefix(other.CommandPath(), c.CommandPath()+" "))
+			paths = append(paths, strings.TrimPrefix(other.CommandPath(), c.CommandPath()+" ")+flags)
 		}
 	}
 	return paths
+}
+
+// matchCommand reports whether c is called name, or has it in SuggestFor. An entry of SuggestFor may
+// end with the flags that give c the word's meaning, as in "rpop --bottom". These are returned with
+// their leading space.
+func matchCommand(c *cobra.Command, name string) (flags string, matches bool) {
+	for _, entry := range c.SuggestFor {
+		word, _, _ := strings.Cut(entry, " ")
+		if strings.EqualFold(word, name) {
+			return entry[len(word):], true
+		}
+	}
+	return "", c.Name() == name
 }
