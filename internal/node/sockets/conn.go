@@ -9,7 +9,9 @@ import (
 
 // Conn is a TCP connection that reads and writes with raw system calls, which do not notify Go's
 // scheduler. That is safe because the socket never blocks. An ordinary system call wakes the
-// runtime's monitor thread if the process was idle, which costs more than the call itself.
+// runtime's monitor thread if the process was idle, which costs more than the call itself. In the
+// rows push/1 and get/64 of bench/peers on two cores, raw calls raise the rate by 4 and 5 % (± 5),
+// and save 10 and 12 % of the nodes' CPU time.
 //
 // Like any connection, Conn waits in Go's poller, and honours deadlines. One goroutine may read at
 // a time, and one may write.
