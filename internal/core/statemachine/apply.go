@@ -143,9 +143,6 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 		if i == prefetched && s.traits.Prefetch != nil {
 			prefetched += s.traits.Prefetch(b.Requests[i:])
 		}
-		if i%prefetchedKeys == 0 {
-			s.keys.prefetch(b.Requests[i:])
-		}
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)
 		if results[i].Outcome == api.Applied && s.isOriginal(&b.Requests[i]) {

@@ -27,8 +27,6 @@ type keyTable struct {
 
 	// sought is the last lookup, until the table changes. A request looks up its ID several times.
 	sought lookup
-	// prefetched has no meaning. It keeps the compiler from dropping the lookups of prefetch.
-	prefetched uint64
 
 	retries retryFilter
 
@@ -115,29 +113,6 @@ func (t *keyTable) seek(id keyID) *lookup {
 		l.row, l.found = t.at(order), true
 	}
 	return l
-}
-
-// prefetchedKeys is how many requests one call of prefetch covers.
-const prefetchedKeys = 32
-
-// minPrefetchRows is the size from which the index is unlikely to stay in the CPU's cache.
-const minPrefetchRows = 1 << 14
-
-// prefetch loads the index's entries for the first requests into the CPU's cache, and changes no
-// state. The lookups follow each other so closely that their cache misses overlap.
-func (t *keyTable) prefetch(requests []api.Request) {
-	if t.length < minPrefetchRows {
-		return
-	}
-	hashes := make([]uint64, 0, prefetchedKeys)
-	for i := range min(len(requests), prefetchedKeys) {
-		if id := &requests[i].Identity; id.Key != "" {
-			hashes = append(hashes, t.hashID(keyID{id.Scope, id.Key}))
-		}
-	}
-	for _, hash := range hashes {
-		t.prefetched += t.byHash[hash]
-	}
 }
 
 func (t *keyTable) hashID(id keyID) uint64 {
