@@ -190,19 +190,22 @@ func TestBudgetOfLongRequests(t *testing.T) {
 
 func notesHeld(s *stage) { s.note("waited" + s.held()) }
 
-// parseInput rejects the input "bad", and lacks the fields "newer" and "wrong".
+// parseInput rejects the input "bad", and lacks the fields "newer", "wrong" and "".
 func parseInput(input []byte) ([]byte, error) {
 	switch text := string(input); text {
 	case "bad":
 		return nil, errors.New("not JSON")
 	case "newer", "wrong":
 		return nil, &jsonvalue.UnknownField{Name: text}
+	case "nameless":
+		return nil, &jsonvalue.UnknownField{}
 	}
 	return input, nil
 }
 
+// inNewerRelease stands for a member that has every operation, and the field "newer".
 func inNewerRelease(_, field string, _ operation.Ask) *operation.Refusal {
-	if field != "newer" {
+	if field != "" && field != "newer" {
 		return nil
 	}
 	return &operation.Refusal{Status: 503, Code: string(api.CodeNeedsUpgrade)}
@@ -255,6 +258,7 @@ func TestBudgetOfInputs(t *testing.T) {
 		"oversized input": {op, given{input(huge)}, nil, refused},
 		"invalid input":   {op, given{input("bad")}, nil, "bad_json not_applied"},
 		"unknown field":   {op, given{input("wrong")}, nil, "bad_json not_applied"},
+		"nameless field":  {op, given{input("nameless")}, nil, "bad_json not_applied"},
 		"newer field":     {op, given{input("newer")}, nil, "needs_upgrade not_applied"},
 		"input without memory": {op, given{budgetIsFull, input(bigReply)}, nil,
 			"overload not_applied after 4.975s"},

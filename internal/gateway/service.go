@@ -28,7 +28,7 @@ func (c *Call) SetInput(input []byte) *Error {
 		return refusalError(refuser.Refusal())
 	}
 	if unknown := new(jsonvalue.UnknownField); errors.As(err, &unknown) {
-		if e := c.gateway.InNewerRelease(op.Name, unknown.Name); e != nil {
+		if e := c.gateway.CheckUnknownField(op.Name, unknown.Name); e != nil {
 			return e
 		}
 	}

@@ -213,7 +213,7 @@ func (x *Exchange) serve(route *Route) {
 // noRoute returns the error for a path that this node does not have.
 func (x *Exchange) noRoute() *gateway.Error {
 	if name, ok := strings.CutPrefix(x.path, "/v1/"); ok && name != "" {
-		if e := x.api.gateway.InNewerRelease(name, ""); e != nil {
+		if e := x.api.gateway.CheckUnknownOperation(name); e != nil {
 			return e
 		}
 	}

@@ -56,7 +56,7 @@ func (s *serviceRoute) readQuery(x *Exchange) (input []byte, ok bool) {
 		case slices.Contains(known, name), slices.Contains(readParameters, name):
 		case isField: // an input field, spelled in a different case
 			known = append(known, name)
-		case !x.Check(x.api.gateway.InNewerRelease(s.Name, name)):
+		case !x.Check(x.api.gateway.CheckUnknownField(s.Name, name)):
 			return nil, false
 		}
 	}
