@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/drystone-store/drystone/internal/base/charset"
 	"github.com/drystone-store/drystone/internal/base/words"
@@ -109,14 +110,18 @@ func RoleNamed(name string) operation.Role {
 // ParseTokens parses a tokens file in UTF-8 or UTF-16. An error names the line, and never quotes
 // it.
 func ParseTokens(content []byte) (Tokens, error) {
-	lines, err := splitLines(content)
+	text, err := charset.ToUTF8(content)
 	if err != nil {
 		return nil, err
 	}
+	isUTF16 := charset.EncodingOf(content) != ""
 	tokens, lineOf := Tokens{}, map[Hash]int{}
 	number := 0
-	for line := range lines {
+	for line := range splitLines(text) {
 		number++
+		if isUTF16 && !utf8.ValidString(line) { // the damage could become part of a prefix
+			return nil, fmt.Errorf("line %d is not valid UTF-16: save the file as UTF-8", number)
+		}
 		fields := splitFields(line)
 		if len(fields) == 0 {
 			continue
@@ -134,15 +139,11 @@ func ParseTokens(content []byte) (Tokens, error) {
 	return tokens, nil
 }
 
-// splitLines returns the lines of a tokens file in UTF-8. The last line is empty if the file ends
-// with a line break.
-func splitLines(content []byte) (iter.Seq[string], error) {
-	content, err := charset.ToUTF8(content)
-	if err != nil {
-		return nil, err
-	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
-	return strings.SplitSeq(text, "\n"), nil
+// splitLines returns the lines of a tokens file. The last line is empty if the file ends with a line
+// break.
+func splitLines(text []byte) iter.Seq[string] {
+	lineBreaks := strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	return strings.SplitSeq(lineBreaks.Replace(string(text)), "\n")
 }
 
 // splitFields returns the fields of a line, without its comment. After the first field, only # can

@@ -1,11 +1,15 @@
 package auth
 
 import (
+	"bytes"
 	"encoding/hex"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/base/charset"
 )
 
 // A typo in one line makes a tokens file invalid. A running node must still apply the revocations
@@ -28,11 +32,7 @@ var hashDigits = regexp.MustCompile(`[0-9a-fA-F]{64,}`)
 // parseInvalidTokens parses each line of a file that ParseTokens has refused with cause.
 func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 	file := &invalidTokens{error: cause, grants: map[Hash][]Grant{}, mistyped: map[Hash]bool{}}
-	lines, err := splitLines(content)
-	if err != nil {
-		return file // a file in an unsupported encoding has no lines
-	}
-	for line := range lines {
+	for line := range splitLines(salvageText(content)) {
 		file.unfinished = ""
 		if slices.ContainsFunc(strings.FieldsFunc(line, isSeparator), isHashField) {
 			file.hasHashField = true
@@ -43,8 +43,7 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 			continue
 		}
 		text := strings.Join(fields, " ")
-		// The line counts as unfinished until another follows. It may end within a character.
-		file.unfinished = strings.ToValidUTF8(text, "")
+		file.unfinished = text // until another line follows
 		for _, digits := range hashDigits.FindAllString(text, -1) {
 			// If a separator is missing, further digits precede or follow the hash.
 			for _, candidate := range []string{digits[:64], digits[len(digits)-64:]} {
@@ -54,6 +53,17 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 		}
 	}
 	return file
+}
+
+// salvageText returns the text of a file whose encoding may be the reason why it is invalid. A tool
+// such as sed or head can delete a line of UTF-16 together with the byte-order mark, or cut the last
+// character in half. The deleted token must be revoked all the same.
+func salvageText(content []byte) []byte {
+	text, err := charset.ToUTF8(content)
+	if err != nil { // without its zero bytes and its mark, UTF-16 or UTF-32 leaves the ASCII
+		text = bytes.ToValidUTF8(bytes.ReplaceAll(content, []byte{0}, nil), nil)
+	}
+	return bytes.TrimRightFunc(text, func(r rune) bool { return r == utf8.RuneError })
 }
 
 func isHashField(field string) bool { return strings.HasPrefix(strings.ToLower(field), "sha256:") }

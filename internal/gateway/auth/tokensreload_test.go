@@ -24,6 +24,9 @@ func TestTokensFileChanges(t *testing.T) {
 	typo, invalid := "typo\n", warning.TokensFileInvalid
 	mistypedA, lowerA := strings.Replace(a, "write", "wrte", 1), line("a", operation.Reader, "a/")
 	movedA, renamedA := line("a", operation.Writer, "z/"), "z"+a[1:]
+	utf16 := func(ascii string) string { return strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
+	// A tool that cuts UTF-16LE at a line break leaves that character's second byte behind.
+	cutUTF16 := func(ascii string) string { return "\xff\xfe" + strings.TrimSuffix(utf16(ascii), "\x00") }
 	type step struct {
 		content string
 		lasts   time.Duration
@@ -79,15 +82,15 @@ func TestTokensFileChanges(t *testing.T) {
 			[]step{{line("a", operation.Admin, "") + b + c + typo, 9 * second}}, nil, invalid},
 		"typo, BOM and CRLF": {
 			[]step{{"\ufeff" + strings.ReplaceAll(a+typo, "\n", "\r\n"), due}}, []string{a}, invalid},
-		"typo, UTF-16": {
-			[]step{{"\xff\xfe" + strings.Join(strings.Split(a+typo, ""), "\x00") + "\x00", due}},
-			[]string{a}, invalid},
+		"typo, UTF-16": {[]step{{"\xff\xfe" + utf16(a+typo), due}}, []string{a}, invalid},
 		"half of a surrogate pair": {
-			[]step{{"\xff\xfe\x01\xd8" + strings.Join(strings.Split("\n"+a, ""), "\x00") + "\x00", due}},
-			[]string{a}, invalid},
-		"cut within a character": {
-			[]step{{"\xff\xfe" + strings.Join(strings.Split(a+b[:20], ""), "\x00"), 9 * second}},
-			nil, invalid},
+			[]step{{"\xff\xfe\x01\xd8" + utf16("\n"+a), due}}, []string{a}, invalid},
+		"cut within a character":     {[]step{{cutUTF16(a + b[:20]), 9 * second}}, nil, invalid},
+		"UTF-16 without a mark":      {[]step{{utf16(a), due}}, []string{a}, invalid},
+		"UTF-16, first line deleted": {[]step{{"\x00" + utf16(a), due}}, []string{a}, invalid},
+		"UTF-16, last line deleted":  {[]step{{cutUTF16(b), due}}, []string{b}, invalid},
+		"UTF-16, cut after a prefix": {[]step{{cutUTF16(a), due}}, []string{a}, invalid},
+		"UTF-32":                     {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
 		"typo, line by line": {
 			[]step{{typo + a, 3 * second}, {typo + a + b, 9 * second}}, nil, invalid},
 		"typo after a revocation": {
