@@ -150,8 +150,8 @@ func (r *Reader) LookAhead(
 		case ahead.pos != before:
 			return nil
 		}
-		_, err := ahead.decoder.ReadValue()
-		return ahead.decodingError(err)
+		// Unlike ReadValue, SkipValue does not recurse, so deep nesting cannot enlarge the stack.
+		return ahead.decodingError(ahead.decoder.SkipValue())
 	})
 	if e == errDone {
 		return nil

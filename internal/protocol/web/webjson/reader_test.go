@@ -5,6 +5,7 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -109,6 +110,30 @@ var typicalValues = []struct {
 	{"large", strings.Repeat("v", 1<<18), 1},
 	{"largeEscaped", strings.Repeat(`{"id":12345,"to":"anna"},`, 1<<13), 1},
 	{"largeChinese", strings.Repeat("队列", 1<<15), 1},
+}
+
+// A small body is not charged to the byte budget, so its nesting must not cost megabytes of stack.
+func TestLookAheadPassesDeepNesting(t *testing.T) {
+	const depth = 9990
+	body := `{"step":{"x":` + strings.Repeat("[", depth) + strings.Repeat("]", depth) + `,"op":1}}`
+	var names []string
+	var before, after runtime.MemStats
+	visit := func(name []byte, _ *Reader) *gateway.Error {
+		names = append(names, string(name))
+		runtime.ReadMemStats(&after)
+		return nil
+	}
+	lookAhead := func(r *Reader) *gateway.Error {
+		return r.LookAhead(visit, func() bool { return len(names) == 2 })
+	}
+	runtime.ReadMemStats(&before)
+	ReadObject([]byte(body), Field{"step", lookAhead})
+	if !slices.Equal(names, []string{"x", "op"}) {
+		t.Fatalf("LookAhead has visited %q, want x and op", names)
+	}
+	if after.StackInuse > before.StackInuse+512<<10 {
+		t.Errorf("the stacks have grown from %d to %d bytes", before.StackInuse, after.StackInuse)
+	}
 }
 
 func BenchmarkReadObject(b *testing.B) {
