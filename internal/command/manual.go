@@ -15,7 +15,7 @@ func newManualCommand(g *cli.Globals) *cobra.Command {
 	var markdown bool
 	c := &cobra.Command{
 		Use:    "__manual",
-		Short:  "Print the Markdown of the man pages as a JSON object, by file name",
+		Short:  "Print the man pages as a JSON object, by file name",
 		Hidden: true,
 		Args:   cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -120,11 +120,6 @@ func TestTarball(t *testing.T) {
 		if v := run(t, dir, "./drystone", "version"); !strings.HasPrefix(v, "drystone 1.2.3-rc.1 (") {
 			t.Errorf("drystone version prints %q", v)
 		}
-		page := readFile(t, dir, "man/man1/drystone-serve.1")
-		if !strings.Contains(page, "\n.TH DRYSTONE-SERVE 1 ") ||
-			!strings.Contains(page, "\n.SS Membership\n") {
-			t.Errorf("the man page is not roff with groups of flags:\n%s", page)
-		}
 		notices := readFile(t, dir, "NOTICES")
 		for line := range strings.Lines(run(t, dir, "go", "version", "-m", "drystone")) {
 			if f := strings.Fields(line); f[0] == "dep" && !strings.Contains(notices, f[1]+" "+f[2]) {

@@ -12,8 +12,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-
-	"github.com/cpuguy83/go-md2man/v2/md2man"
 )
 
 const program = "./cmd/drystone"
@@ -94,13 +92,7 @@ func (c *contents) generateHelp(binary string) error {
 			return err
 		}
 	}
-	if err := json.Unmarshal(pages, &c.pages); err != nil {
-		return err
-	}
-	for name, markdown := range c.pages {
-		c.pages[name] = string(md2man.Render([]byte(markdown)))
-	}
-	return nil
+	return json.Unmarshal(pages, &c.pages)
 }
 
 // readSources reads the files of the tree that match the patterns.

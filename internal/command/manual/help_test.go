@@ -53,7 +53,7 @@ Other flags:
 func TestGroupsInManual(t *testing.T) {
 	root := groupedCommand().Root()
 	page := Pages(root, "1")["app-run.1"]
-	if !strings.Contains(page, "# OPTIONS\n### Membership\n`--join`") ||
+	if !strings.Contains(page, ".SH OPTIONS\n.SS Membership\n.TP\n\\fB\\-\\-join") ||
 		strings.Contains(page, "json") {
 		t.Errorf("the man page is\n%s", page)
 	}
