@@ -13,9 +13,8 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"github.com/mattn/go-runewidth"
-
 	"github.com/drystone-store/drystone/internal/base/words"
+	"github.com/drystone-store/drystone/internal/command/manual"
 )
 
 // Table prints aligned columns for a human reader.
@@ -28,14 +27,13 @@ type Table struct {
 // Add adds a row.
 func (t *Table) Add(cells ...string) { t.rows = append(t.rows, cells) }
 
-// Print prints the table. It measures a cell in terminal columns, of which a Chinese character takes
-// two, and a combining accent none.
+// Print prints the table. It measures a cell in terminal columns.
 func (t *Table) Print(w io.Writer) {
 	widths := make([]int, len(t.Header))
 	all := append([][]string{t.Header}, t.rows...)
 	for _, row := range all {
 		for i, cell := range row {
-			widths[i] = max(widths[i], runewidth.StringWidth(cell))
+			widths[i] = max(widths[i], manual.Columns(cell))
 		}
 	}
 	// A command's standard output records a write error, which checkOutput reports.
@@ -46,7 +44,7 @@ func (t *Table) Print(w io.Writer) {
 				continue
 			}
 			line.WriteString(cell)
-			line.WriteString(strings.Repeat(" ", widths[i]-runewidth.StringWidth(cell)+2))
+			line.WriteString(strings.Repeat(" ", widths[i]-manual.Columns(cell)+2))
 		}
 		_, err := fmt.Fprintln(w, strings.TrimRight(line.String(), " "))
 		return err

@@ -30,12 +30,12 @@ type row struct{ term, text string }
 func formatTable(rows []row, width int) string {
 	column := 0
 	for _, r := range rows {
-		column = max(column, columns(r.term)+2)
+		column = max(column, Columns(r.term)+2)
 	}
 	var b strings.Builder
 	for _, r := range rows {
 		if width-column >= minTextWidth {
-			b.WriteString(fill(r.term+spaces(column-columns(r.term)), r.text, width))
+			b.WriteString(fill(r.term+spaces(column-Columns(r.term)), r.text, width))
 		} else {
 			b.WriteString(strings.TrimRight(r.term, " ") + "\n")
 			b.WriteString(fill(spaces(stackedIndent), r.text, width))
@@ -49,7 +49,7 @@ func formatTable(rows []row, width int) string {
 // is a command, and is not wrapped.
 func WrapProse(text string, width int) string {
 	var b strings.Builder
-	isTooWide := func(line string) bool { return columns(line) > width }
+	isTooWide := func(line string) bool { return Columns(line) > width }
 	for lines := strings.Split(strings.TrimRight(text, " \n"), "\n"); len(lines) > 0; {
 		block := lines[:blockLength(lines)]
 		lines = lines[len(block):]
@@ -91,16 +91,22 @@ func fill(prefix, text string, width int) string {
 		switch {
 		case i == 0:
 			line += word
-		case columns(line)+1+columns(word) <= width:
+		case Columns(line)+1+Columns(word) <= width:
 			line += " " + word
 		default:
 			b.WriteString(line + "\n")
-			line = spaces(columns(prefix)) + word
+			line = spaces(Columns(prefix)) + word
 		}
 	}
 	return b.String() + strings.TrimRight(line, " ") + "\n"
 }
 
-func columns(text string) int { return runewidth.StringWidth(text) }
+// terminal does not follow the locale. In an East Asian locale, the library would count Cyrillic and
+// Greek letters as wide, although most terminals draw them narrow.
+var terminal = &runewidth.Condition{StrictEmojiNeutral: true}
+
+// Columns returns the width of a text in terminal columns, of which a Chinese character takes two,
+// and a combining accent none.
+func Columns(text string) int { return terminal.StringWidth(text) }
 
 func spaces(n int) string { return strings.Repeat(" ", n) }
