@@ -1,5 +1,8 @@
 // Package manual renders a tree of commands as the text of --help, as man pages and as a reference
 // in Markdown. All three come from the same descriptions, and list the flags in the same groups.
+//
+// The package writes roff itself. Cobra's generator drops the groups of flags, and its converter
+// does not escape hyphens and quotes, so an example could not be pasted from a page into a shell.
 package manual
 
 import (
