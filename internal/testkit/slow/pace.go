@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -49,13 +50,19 @@ func CollectLess() {
 	}
 }
 
-// Rounds returns how many seeds or inputs a test should try. It returns all in CI and when slow
-// tests are requested, and otherwise few.
+// Rounds returns how many seeds or inputs a test should try. It returns all in CI, when slow tests
+// are requested, and when a flag of the package's own is set, such as a number of seeds. Otherwise
+// it returns few.
 func Rounds[N int | int64 | uint64](few, all N) N {
-	if isComplete() || isAsked() {
+	if isComplete() || isAsked() || hasOwnFlag() {
 		return all
 	}
 	return few
+}
+
+func hasOwnFlag() (found bool) {
+	flag.Visit(func(f *flag.Flag) { found = found || !strings.HasPrefix(f.Name, "test.") })
+	return found
 }
 
 func isComplete() bool { return os.Getenv(completeVariable) != "" }
