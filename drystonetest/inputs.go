@@ -96,6 +96,7 @@ func (h *run) input(o *application.Operation) any {
 		return h.draws.value(o.In)
 	}
 	given := g.next(h.draws.Rand, h.now.State())
+	h.now.DropCheckpoint() // the generator may have changed the state, as by sorting a slice
 	if g.in == o.In {
 		return given
 	}

@@ -3,6 +3,7 @@ package drystonetest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
@@ -98,6 +99,19 @@ func TestMachinePassesPanicsOn(t *testing.T) {
 			_ = NewMachine(app).Write(t.Context(), operation, "", nil)
 		})
 	}
+}
+
+func TestMachinePassesOnAPanicOfSnapshot(t *testing.T) {
+	app := drystone.New[board]("board")
+	drystone.Write(app, "write", func(*board, *drystone.Context, int) (int, error) { return 0, nil })
+	app.Snapshot(func(*board) io.WriterTo { panic("no view") },
+		func(*board, io.Reader) error { return nil })
+	defer func() {
+		if value := recover(); value != "no view" {
+			t.Errorf("the test has received the panic %v", value)
+		}
+	}()
+	_ = NewMachine(app).Write(t.Context(), "write", 1, nil)
 }
 
 // An invariant that changes the state must not make Check blame the application's snapshots.
