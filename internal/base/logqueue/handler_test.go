@@ -3,6 +3,7 @@ package logqueue
 import (
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,24 @@ func TestHandlerWaitsOnlyUntilItStalls(t *testing.T) {
 		}
 		if !strings.Contains(text, "count=5\n") || !strings.HasSuffix(text, "msg=recovered node=1\n") {
 			t.Errorf("the log ends with %q", text[len(text)-300:])
+		}
+	})
+}
+
+// The callers wait for their records, so a handler that has not stalled loses none of them.
+func TestHandlerKeepsABurstAboveItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &gatedOutput{open: make(chan struct{})}
+		log := slog.New(NonBlocking(slog.NewTextHandler(out, nil)))
+		var callers sync.WaitGroup
+		for range 2 * maxRecords {
+			callers.Go(func() { log.Info("burst") })
+		}
+		synctest.Wait()
+		close(out.open)
+		callers.Wait()
+		if n := strings.Count(out.String(), "msg=burst"); n != 2*maxRecords {
+			t.Errorf("%d of %d messages have arrived", n, 2*maxRecords)
 		}
 	})
 }

@@ -78,3 +78,25 @@ func TestWriterClosesWithABlockedOutput(t *testing.T) {
 		}
 	})
 }
+
+// slowOutput takes half of closeTimeout for each write.
+type slowOutput struct{ strings.Builder }
+
+func (o *slowOutput) Write(b []byte) (int, error) {
+	time.Sleep(closeTimeout / 2)
+	return o.Builder.Write(b)
+}
+
+func TestWriterCloseWaitsWhileTheOutputProgresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &slowOutput{}
+		w := NewWriter("drystone", out, formatNotice)
+		for range 9 {
+			fmt.Fprintln(w, "line")
+		}
+		w.Close()
+		if got := strings.Count(out.String(), "line\n"); got != 9 {
+			t.Errorf("Close has returned after %d of 9 lines", got)
+		}
+	})
+}

@@ -158,7 +158,7 @@ func TestModulePath(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	runShell(t, dir, os.Environ(), `make module MODULE=example.com/me/stones
-go list -deps -test ./...
+go list -deps -test ./... $(grep -o '\./test/.*' go.mod)
 test -z "$(gofmt -l .)"
 ! grep -rI --exclude-dir=.git `+modulePath+" .\n")
 }
