@@ -1,15 +1,11 @@
 package auth
 
 import (
-	"bytes"
 	"encoding/hex"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
-
-	"github.com/drystone-store/drystone/internal/base/charset"
 )
 
 // A typo in one line makes a tokens file invalid. A running node must still apply the revocations
@@ -21,8 +17,9 @@ type invalidTokens struct {
 	error
 	grants   map[Hash][]Grant // from the valid lines, which may contradict each other
 	mistyped map[Hash]bool    // the hashes in the invalid lines
-	// hasHashField is set if a field starts with sha256:, even in a comment such as FileHeader.
-	hasHashField bool
+	// isTokensFile is set if a field starts with sha256:, even in a comment such as FileHeader, or
+	// if only the file's encoding is at fault.
+	isTokensFile bool
 	// unfinished is the last line, if it is invalid and lacks a line break.
 	unfinished string
 }
@@ -32,38 +29,40 @@ var hashDigits = regexp.MustCompile(`[0-9a-fA-F]{64,}`)
 // parseInvalidTokens parses each line of a file that ParseTokens has refused with cause.
 func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 	file := &invalidTokens{error: cause, grants: map[Hash][]Grant{}, mistyped: map[Hash]bool{}}
-	for line := range splitLines(salvageText(content)) {
+	text := salvageText(content)
+	_, err := ParseTokens(text)
+	file.isTokensFile = err == nil && len(text) > 0
+	for line := range splitLines(text) {
 		file.unfinished = ""
 		if slices.ContainsFunc(strings.FieldsFunc(line, isSeparator), isHashField) {
-			file.hasHashField = true
+			file.isTokensFile = true
 		}
 		fields := splitFields(line)
 		if hash, grant, err := parseFields(fields); err == nil {
 			file.grants[hash] = append(file.grants[hash], grant)
 			continue
 		}
-		text := strings.Join(fields, " ")
-		file.unfinished = text // until another line follows
-		for _, digits := range hashDigits.FindAllString(text, -1) {
-			// If a separator is missing, further digits precede or follow the hash.
-			for _, candidate := range []string{digits[:64], digits[len(digits)-64:]} {
-				sum, _ := hex.DecodeString(candidate)
-				file.mistyped[Hash(sum)] = true
-			}
+		file.unfinished = strings.Join(fields, " ") // until another line follows
+		for _, hash := range findHashes(file.unfinished) {
+			file.mistyped[hash] = true
 		}
+	}
+	for _, hash := range garbledHashes(content, text) {
+		file.mistyped[hash] = true
 	}
 	return file
 }
 
-// salvageText returns the text of a file whose encoding may be the reason why it is invalid. A tool
-// such as sed or head can delete a line of UTF-16 together with the byte-order mark, or cut the last
-// character in half. The deleted token must be revoked all the same.
-func salvageText(content []byte) []byte {
-	text, err := charset.ToUTF8(content)
-	if err != nil { // without its zero bytes and its mark, UTF-16 or UTF-32 leaves the ASCII
-		text = bytes.ToValidUTF8(bytes.ReplaceAll(content, []byte{0}, nil), nil)
+// findHashes returns each run of digits in a text that may be a hash.
+func findHashes(text string) (hashes []Hash) {
+	for _, digits := range hashDigits.FindAllString(text, -1) {
+		// If a separator is missing, further digits precede or follow the hash.
+		for _, candidate := range []string{digits[:64], digits[len(digits)-64:]} {
+			sum, _ := hex.DecodeString(candidate)
+			hashes = append(hashes, Hash(sum))
+		}
 	}
-	return bytes.TrimRightFunc(text, func(r rune) bool { return r == utf8.RuneError })
+	return hashes
 }
 
 func isHashField(field string) bool { return strings.HasPrefix(strings.ToLower(field), "sha256:") }
@@ -71,7 +70,7 @@ func isHashField(field string) bool { return strings.HasPrefix(strings.ToLower(f
 // isEditOf reports whether the file is a complete tokens file, and so can revoke some of the tokens
 // in force. A file that ends in the middle of a known token's only line is not complete.
 func (file *invalidTokens) isEditOf(inForce Tokens) bool {
-	isTokensFile := file.hasHashField
+	isTokensFile := file.isTokensFile
 	for hash, grant := range inForce {
 		isCut := file.unfinished != "" && strings.HasPrefix(grant.lineFor(hash), file.unfinished)
 		if isCut && file.grants[hash] == nil {

@@ -90,7 +90,20 @@ func TestTokensFileChanges(t *testing.T) {
 		"UTF-16, first line deleted": {[]step{{"\x00" + utf16(a), due}}, []string{a}, invalid},
 		"UTF-16, last line deleted":  {[]step{{cutUTF16(b), due}}, []string{b}, invalid},
 		"UTF-16, cut after a prefix": {[]step{{cutUTF16(a), due}}, []string{a}, invalid},
-		"UTF-32":                     {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
+		"UTF-16, last token deleted": {
+			[]step{{cutUTF16("# team\n"), due}}, []string{""}, warning.NoTokens + invalid},
+		"UTF-16, a byte inserted": {
+			[]step{{"\xff\xfe" + utf16(a) + "#" + utf16("\n"+b), 9 * second}}, nil, invalid},
+		"UTF-16, commented out with a byte": {
+			[]step{{"\xff\xfe" + utf16(FileHeader) + "#" + utf16(b+a), due}}, []string{a}, invalid},
+		"UTF-16 without a mark, renamed": { // the byte 0xe9 and a zero are é
+			[]step{{utf16(b) + "\xe9\x00" + utf16(a[1:]), due}}, []string{"é" + a[1:] + b}, invalid},
+		"UTF-16 without a mark, lowered": {
+			[]step{{utf16(lowerA + b), due}}, []string{lowerA + b}, invalid},
+		"UTF-16, the byte of a line break in a comment": { // the bytes 0x0a and 0x4e are 上
+			[]step{{"\xff\xfe" + utf16(a+typo+"#") + "\x0a\x4e" + utf16(b), due}}, []string{a}, invalid},
+		"Latin-1 in a comment": {steps: []step{{a + "# caf\xe9\n", due}}, want: []string{a}},
+		"UTF-32":               {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
 		"typo, line by line": {
 			[]step{{typo + a, 3 * second}, {typo + a + b, 9 * second}}, nil, invalid},
 		"typo after a revocation": {
