@@ -150,13 +150,31 @@ func (r *Reader) LookAhead(
 		case ahead.pos != before:
 			return nil
 		}
-		// Unlike ReadValue, SkipValue does not recurse, so deep nesting cannot enlarge the stack.
-		return ahead.decodingError(ahead.decoder.SkipValue())
+		return ahead.skipValue()
 	})
 	if e == errDone {
 		return nil
 	}
 	return e
+}
+
+// maxSkippedDepth is more than any valid field has. The decoder allows 10,000 levels, for which a
+// small body would cost megabytes of stack, or a long path in the decoder's error.
+const maxSkippedDepth = 32
+
+func (r *Reader) skipValue() *gateway.Error {
+	outer := r.decoder.StackDepth()
+	for {
+		if _, err := r.decoder.ReadToken(); err != nil {
+			return r.decodingError(err)
+		}
+		switch depth := r.decoder.StackDepth() - outer; {
+		case depth == 0:
+			return nil
+		case depth > maxSkippedDepth:
+			return r.syntaxError("the field's value has more than %d levels of nesting.", maxSkippedDepth)
+		}
+	}
 }
 
 // errDone ends the loop of LookAhead.

@@ -5,7 +5,6 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -112,27 +111,27 @@ var typicalValues = []struct {
 	{"largeChinese", strings.Repeat("队列", 1<<15), 1},
 }
 
-// A small body is not charged to the byte budget, so its nesting must not cost megabytes of stack.
-func TestLookAheadPassesDeepNesting(t *testing.T) {
-	const depth = 9990
-	body := `{"step":{"x":` + strings.Repeat("[", depth) + strings.Repeat("]", depth) + `,"op":1}}`
-	var names []string
-	var before, after runtime.MemStats
-	visit := func(name []byte, _ *Reader) *gateway.Error {
-		names = append(names, string(name))
-		runtime.ReadMemStats(&after)
-		return nil
-	}
-	lookAhead := func(r *Reader) *gateway.Error {
-		return r.LookAhead(visit, func() bool { return len(names) == 2 })
-	}
-	runtime.ReadMemStats(&before)
-	ReadObject([]byte(body), Field{"step", lookAhead})
-	if !slices.Equal(names, []string{"x", "op"}) {
-		t.Fatalf("LookAhead has visited %q, want x and op", names)
-	}
-	if after.StackInuse > before.StackInuse+512<<10 {
-		t.Errorf("the stacks have grown from %d to %d bytes", before.StackInuse, after.StackInuse)
+func TestLookAheadLimitsNesting(t *testing.T) {
+	for depth, want := range map[int]string{0: "x op", 32: "x op", 33: "x", 9990: "x"} {
+		value := strings.Repeat("[", depth) + "1" + strings.Repeat("]", depth)
+		var names []string
+		var refusal *gateway.Error
+		visit := func(name []byte, _ *Reader) *gateway.Error {
+			names = append(names, string(name))
+			return nil
+		}
+		lookAhead := func(r *Reader) *gateway.Error {
+			refusal = r.LookAhead(visit, func() bool { return len(names) == 2 })
+			return refusal
+		}
+		ReadObject([]byte(`{"step":{"x":`+value+`,"op":1}}`), Field{"step", lookAhead})
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("depth %d: LookAhead has visited %q, want %q", depth, got, want)
+		}
+		isRefused := refusal != nil && strings.Contains(refusal.Detail, "32 levels")
+		if isRefused != (want == "x") {
+			t.Errorf("depth %d: the error is %v", depth, refusal)
+		}
 	}
 }
 
