@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"encoding/hex"
 	"maps"
 	"regexp"
@@ -30,11 +31,9 @@ var hashDigits = regexp.MustCompile(`[0-9a-fA-F]{64,}`)
 func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 	file := &invalidTokens{error: cause, grants: map[Hash][]Grant{}, mistyped: map[Hash]bool{}}
 	text := salvageText(content)
-	_, err := ParseTokens(text)
-	file.isTokensFile = err == nil && len(text) > 0
 	for line := range splitLines(text) {
 		file.unfinished = ""
-		if slices.ContainsFunc(strings.FieldsFunc(line, isSeparator), isHashField) {
+		if hasHashField(line) {
 			file.isTokensFile = true
 		}
 		fields := splitFields(line)
@@ -47,8 +46,8 @@ func parseInvalidTokens(content []byte, cause error) *invalidTokens {
 			file.mistyped[hash] = true
 		}
 	}
-	for _, hash := range garbledHashes(content, text) {
-		file.mistyped[hash] = true
+	if bytes.Contains(content, []byte{0}) { // UTF-16 or UTF-32
+		file.allowForByteEdits(content, text)
 	}
 	return file
 }
@@ -65,7 +64,11 @@ func findHashes(text string) (hashes []Hash) {
 	return hashes
 }
 
-func isHashField(field string) bool { return strings.HasPrefix(strings.ToLower(field), "sha256:") }
+func hasHashField(line string) bool {
+	return slices.ContainsFunc(strings.FieldsFunc(line, isSeparator), func(field string) bool {
+		return strings.HasPrefix(strings.ToLower(field), "sha256:")
+	})
+}
 
 // isEditOf reports whether the file is a complete tokens file, and so can revoke some of the tokens
 // in force. A file that ends in the middle of a known token's only line is not complete.

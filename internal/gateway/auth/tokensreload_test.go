@@ -102,8 +102,20 @@ func TestTokensFileChanges(t *testing.T) {
 			[]step{{utf16(lowerA + b), due}}, []string{lowerA + b}, invalid},
 		"UTF-16, the byte of a line break in a comment": { // the bytes 0x0a and 0x4e are 上
 			[]step{{"\xff\xfe" + utf16(a+typo+"#") + "\x0a\x4e" + utf16(b), due}}, []string{a}, invalid},
-		"Latin-1 in a comment": {steps: []step{{a + "# caf\xe9\n", due}}, want: []string{a}},
-		"UTF-32":               {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
+		"UTF-16, commented out with two bytes": {
+			[]step{{cutUTF16(a) + "# \x00" + utf16(b), due}}, []string{a}, invalid},
+		"UTF-16, all commented out with bytes": {
+			[]step{{"\xff\xfe#" + utf16(a) + "##" + utf16(b), due}},
+			[]string{""}, warning.NoTokens + invalid},
+		"UTF-16BE without a mark, renamed": {
+			[]step{{"\x00" + utf16(b) + "\xe9\x00" + utf16(a[1:len(a)-1]) + "\n", due}},
+			[]string{"é" + a[1:] + b}, invalid},
+		"UTF-16, cut in its first character": {[]step{{"\xff\xfe\x00", 9 * second}}, nil, invalid},
+		"UTF-8, cut in a character":          {[]step{{"# team\n\xc3", 9 * second}}, nil, invalid},
+		"UTF-32, lowered":                    {[]step{{utf16(utf16(lowerA + b)), due}}, []string{lowerA + b}, invalid},
+		"UTF-32, cut":                        {[]step{{utf16(utf16(a + b[:20])), 9 * second}}, nil, invalid},
+		"Latin-1 in a comment":               {steps: []step{{a + "# caf\xe9\n", due}}, want: []string{a}},
+		"UTF-32":                             {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
 		"typo, line by line": {
 			[]step{{typo + a, 3 * second}, {typo + a + b, 9 * second}}, nil, invalid},
 		"typo after a revocation": {

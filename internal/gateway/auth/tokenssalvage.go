@@ -17,30 +17,42 @@ import (
 // utf16Marks has the byte-order marks for the names that charset.EncodingOf returns.
 var utf16Marks = map[string][]byte{"UTF-16LE": {0xff, 0xfe}, "UTF-16BE": {0xfe, 0xff}}
 
-// salvageText returns the text of an invalid file, without a damaged character at its end. It
-// returns nothing for UTF-32.
+// salvageText returns the text of an invalid file, without a damaged character at its end.
 func salvageText(content []byte) []byte {
 	text, err := charset.ToUTF8(content)
 	if err != nil {
-		text, _ = charset.ToUTF8(slices.Concat(utf16Marks[charset.EncodingOf(content)], content))
+		text, err = charset.ToUTF8(slices.Concat(utf16Marks[charset.EncodingOf(content)], content))
+	}
+	if err != nil { // UTF-32
+		text = withoutZeros(content)
 	}
 	return bytes.TrimRightFunc(text, func(r rune) bool { return r == utf8.RuneError })
 }
 
-// garbledHashes returns the hashes outside comments that content has, and its salvaged text lacks.
-// An inserted byte garbles the rest of UTF-16, but without the zero bytes its ASCII is legible.
-func garbledHashes(content, text []byte) (garbled []Hash) {
+// withoutZeros reveals the ASCII in UTF-16 or UTF-32, whatever bytes were inserted. The result has
+// the hashes and comments intact, but not necessarily the names and prefixes.
+func withoutZeros(content []byte) []byte {
+	return bytes.ToValidUTF8(bytes.ReplaceAll(content, []byte{0}, nil), nil)
+}
+
+// allowForByteEdits corrects what the lines of text, the salvaged content, have shown. An inserted
+// byte garbles a line break, which can hide a comment, and often all the rest of the file.
+func (file *invalidTokens) allowForByteEdits(content, text []byte) {
+	if _, err := ParseTokens(text); err == nil && len(text) > 0 {
+		file.isTokensFile = true
+	}
 	isInText := map[Hash]bool{}
 	for _, hash := range findHashes(string(text)) {
 		isInText[hash] = true
 	}
-	ascii := bytes.ToValidUTF8(bytes.ReplaceAll(content, []byte{0}, nil), nil)
-	for line := range splitLines(ascii) {
+	mistyped := map[Hash]bool{}
+	for line := range splitLines(withoutZeros(content)) {
+		if hasHashField(line) {
+			file.isTokensFile = true
+		}
 		for _, hash := range findHashes(strings.Join(splitFields(line), " ")) {
-			if !isInText[hash] {
-				garbled = append(garbled, hash)
-			}
+			mistyped[hash] = file.mistyped[hash] || !isInText[hash]
 		}
 	}
-	return garbled
+	file.mistyped = mistyped
 }
