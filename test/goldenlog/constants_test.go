@@ -22,7 +22,7 @@ var appliedFiles = strings.Fields(`store/execution/*.go store/keyspace/*.go stor
 	store/redis/*/*.go store/rules/*.go core/statemachine/meter.go`)
 
 // unpinned matches the constants that name a version or a format, or size only a node's buffers.
-var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Prefetched|Shrunk|Chunked|[uU]ndo|` +
+var unpinned = regexp.MustCompile(`Since$|Format$|Kept|Shrunk|Chunked|[uU]ndo|` +
 	`^(withKeys|forOperators|WatchNeeds|chunkBytes|listForkBytes|radix)$`)
 
 // constants returns a line such as "redis.moveSteps = 16" for each untyped numeric constant, and

@@ -138,11 +138,7 @@ func (s *State) applyBatch(b *api.Batch) []api.Result {
 	results := make([]api.Result, len(b.Requests))
 	s.batch = b
 	s.batchCost = s.nodes.find(b.Node, b.Boot).unacknowledgedBytes(b.Ack)
-	prefetched := 0
 	for i := range b.Requests {
-		if i == prefetched && s.traits.Prefetch != nil {
-			prefetched += s.traits.Prefetch(b.Requests[i:])
-		}
 		s.results = results[:i]
 		results[i] = s.applyRequest(&b.Requests[i], b)
 		if results[i].Outcome == api.Applied && s.isOriginal(&b.Requests[i]) {

@@ -82,9 +82,6 @@ type Traits struct {
 	SavedNothing func() bool
 	// Discard drops the data. Restore is called next.
 	Discard func()
-	// Prefetch loads the data for the next requests of a batch into the CPU's cache. It returns how
-	// many requests it has covered, at least one.
-	Prefetch func(requests []api.Request) (covered int)
 	// Builtin means that the machine runs no user code, and so never blocks indefinitely. The
 	// goroutine of a peer's connection may then apply entries.
 	Builtin bool

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"maps"
 
-	"github.com/drystone-store/drystone/internal/base/persistent"
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
 )
 
@@ -84,30 +83,4 @@ func (t *stackTable) remove(l *List) {
 	if t.peak > maxKept && len(t.index) < t.peak/4 { // a Go map never shrinks
 		t.index, t.peak = maps.Collect(t.From("")), len(t.index)
 	}
-}
-
-// prefetch loads the lists with the given names, and their top items, into the CPU's cache. It
-// works like persistent.Packed.Prefetch.
-func (t *stackTable) prefetch(names [][]byte) (sum int) {
-	if len(t.index) < minPrefetchedNames {
-		return 0
-	}
-	lists := make([]*List, 0, persistent.MaxPrefetched)
-	for _, name := range names {
-		if l := t.index[string(name)]; l != nil {
-			lists = append(lists, l)
-		}
-	}
-	for _, l := range lists {
-		sum += int(l.epoch) + int(l.number)
-	}
-	for _, l := range lists {
-		sum += int(l.Size() + l.expires)
-	}
-	for _, l := range lists {
-		if n := l.dequeLen(); n > 0 {
-			sum += len(l.inDeque(n - 1))
-		}
-	}
-	return sum
 }
