@@ -158,7 +158,8 @@ func (n *importNode) content(prefix string) map[string]exported {
 	all := map[string]exported{}
 	for line := range strings.Lines(text.String()) {
 		var e exported
-		if must(json.Unmarshal([]byte(line), &e)); e.Type != "" {
+		must(json.Unmarshal([]byte(line), &e))
+		if e.Type != "" {
 			e.TTL = (e.TTL + hourMs - 1) / hourMs * hourMs
 			all[e.key()] = all[e.key()].merged(e)
 		}
