@@ -2,6 +2,7 @@ package auth
 
 import (
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
 
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/core/operation"
@@ -165,5 +170,34 @@ func TestTokensFileChanges(t *testing.T) {
 				t.Errorf("%s: got %s and the warning %q, want %s", name, got, warns, want)
 			}
 		})
+	}
+}
+
+// The bytes of these names look like other letters, or like the start of a comment.
+func TestInvalidWideFileKeepsNamesOutsideASCII(t *testing.T) {
+	kept := Grant{"лена", operation.Writer, "a/"}.Line("a") +
+		Grant{"上海", operation.Reader, ""}.Line("b")
+	deleted := Grant{"c", operation.Reader, ""}.Line("c")
+	inForce, _ := ParseTokens([]byte(kept + deleted))
+	want, _ := ParseTokens([]byte(kept))
+	for name, test := range map[string]struct {
+		encoding encoding.Encoding
+		text     string
+	}{
+		"UTF-32LE": {utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), kept},
+		"UTF-32BE": {utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM), kept},
+		"UTF-16 with a typo": {
+			unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), strings.Replace(kept, "write", "wrte", 1),
+		},
+	} {
+		content, err := test.encoding.NewEncoder().Bytes([]byte(test.text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := parseInvalidTokens(content, nil)
+		got := file.remaining(inForce, inForce)
+		if !file.isEditOf(inForce) || len(want) != 2 || !maps.Equal(got, want) {
+			t.Errorf("%s: the tokens are %v, want %v", name, got, want)
+		}
 	}
 }

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode/utf32"
 
 	"github.com/drystone-store/drystone/internal/base/charset"
 )
@@ -23,8 +26,12 @@ func salvageText(content []byte) []byte {
 	if err != nil {
 		text, err = charset.ToUTF8(slices.Concat(utf16Marks[charset.EncodingOf(content)], content))
 	}
-	if err != nil { // UTF-32
-		text = withoutZeros(content)
+	if err != nil { // only UTF-32 is left, whose decoder replaces damage without an error
+		order := utf32.LittleEndian
+		if charset.EncodingOf(content) == "UTF-32BE" {
+			order = utf32.BigEndian
+		}
+		text, _ = utf32.UTF32(order, utf32.UseBOM).NewDecoder().Bytes(content)
 	}
 	return bytes.TrimRightFunc(text, func(r rune) bool { return r == utf8.RuneError })
 }
@@ -52,6 +59,17 @@ func (file *invalidTokens) allowForByteEdits(content, text []byte) {
 		}
 		for _, hash := range findHashes(strings.Join(splitFields(line), " ")) {
 			mistyped[hash] = file.mistyped[hash] || !isInText[hash]
+		}
+	}
+	// The first byte of a letter such as л is that of a comment, so withoutZeros hides its line. An
+	// inserted comment does not decode to a letter.
+	for line := range splitLines(text) {
+		fields := splitFields(line)
+		if len(fields) < 3 || !unicode.IsLetter([]rune(fields[0])[0]) {
+			continue
+		}
+		for _, hash := range findHashes(fields[2]) {
+			mistyped[hash] = mistyped[hash] || file.mistyped[hash]
 		}
 	}
 	file.mistyped = mistyped
