@@ -1,7 +1,7 @@
 // Package storage is a node's data directory: its identity, its log and its snapshots. It keeps
 // them consistent with each other. It starts no goroutine, and the simulator runs the same code.
 //
-// docs/internals/formats.md lists the files.
+// README.md lists the files, and the versions of their formats.
 //
 // # Starting
 //

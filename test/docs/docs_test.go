@@ -119,8 +119,6 @@ func devEndpoints(base int) string {
 // spared is a command in a form that does not build again what is there, and leaves the usual ports
 // to others.
 func spared(typed string, base int) string {
-	httpPort := fmt.Sprintf("$((%d + (i <= 3 ? (i - 1) * 10000 : 20000 + (i - 3) * 10)))", base+1)
-	typed = strings.ReplaceAll(typed, "${i}2380", httpPort) // as in withPorts
 	typed = strings.NewReplacer("-p 12381", fmt.Sprint("-p ", base+2),
 		"-p 22381", fmt.Sprint("-p ", base+10_002)).Replace(typed)
 	typed = strings.Replace(typed, "go run ./cmd/drystone ", "./drystone ", 1)

@@ -93,7 +93,8 @@ func documents(t *testing.T) (paths []string) {
 	t.Helper()
 	for _, pattern := range []string{
 		"*.md", "docs/*.md", "docs/*/*.md", "internal/proof/*/README.md", "test/*/README.md",
-		"internal/proof/torture/*/README.md",
+		"internal/proof/torture/*/README.md", "internal/proof/README.md",
+		"internal/storage/README.md", "bench/*.md",
 	} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil {

@@ -17,7 +17,7 @@ func TestFloorIsTheLastReleasedVersion(t *testing.T) {
 			"floor, and delete the gates of the versions up to it", api.MinClusterVersion,
 			api.ReleasedVersion)
 	}
-	const doc = "docs/internals/formats.md"
+	const doc = "internal/storage/README.md"
 	releases := strings.Split(tableRows(t, doc, "| format |")[0], "|")
 	versions := strings.Split(tableRows(t, doc, "| [cluster version]")[0], "|")
 	column := slices.IndexFunc(versions, func(cell string) bool {

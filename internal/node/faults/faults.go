@@ -1,5 +1,8 @@
 // Package faults makes things go wrong at one node, on request: its messages are lost, late or
 // doubled, and its disk hangs or fails. api.Fault says what there is.
+//
+// A snapshot transfer stops when its sender is partitioned, but other network faults do not affect
+// it.
 package faults
 
 import (
