@@ -24,6 +24,9 @@ func (s jobStore) pushScattered(from, to int, keepMs uint64) {
 // BenchmarkUnique reports the time of a push and of a lookup among many unique jobs, and the heap
 // of each job. With kept names, it also reports the entries that remove them when all expire
 // together: a write waits for one such entry. Run it with -benchtime 1x.
+//
+// Among a million jobs, one with a name and a value of 16 bytes each took 116 bytes, and counted
+// 153 towards the quota. A kept name took another 69 bytes, and counted 96.
 func BenchmarkUnique(b *testing.B) {
 	for _, keepMs := range []uint64{0, 3_600_000} {
 		for _, jobs := range []int{100_000, 1_000_000} {

@@ -90,7 +90,8 @@ func jobFields(i int) []string {
 }
 
 // BenchmarkHashMemory reports the live memory for each of a million hashes of eight fields, in the
-// store and in redis-server. Their names come in no order.
+// store and in redis-server. Their names come in no order. A hash took 201 bytes, as in
+// redis-server 7.0.15, of which 139 counted towards the quota.
 func BenchmarkHashMemory(b *testing.B) {
 	const hashes, perPipeline = 1_000_000, 1000
 	conn, s := must(respclient.Dial(startRedis(b), 10*proc.Timeout)), store.New()

@@ -90,6 +90,10 @@ func printSource(out io.Writer, s *backup.Source) {
 // printWrites prints a line for each executed write. If who is set, the line includes the name of
 // the token that made the write, from the request's Identity.Scope. printWrites does not return
 // errors of writing the output, because Globals.checkOutput reports them.
+//
+// Operations have the store's own names: Redis's DEL is deleteKey or delete, and HDEL is
+// deleteMembers. A suffix such as @2 gives the database. A MULTI, script or transaction has one
+// line, and a script is listed with the keys that it declares.
 func printWrites(g *cli.Globals, c *cobra.Command, s *backup.Source, who bool) error {
 	lines := bufio.NewWriter(c.OutOrStdout())
 	defer lines.Flush()

@@ -17,9 +17,9 @@ import (
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 )
 
-// promisedRoles repeats the table in docs/operate/tokens.md for the routes that the store does not
-// declare. The first pattern that matches counts. A new route fails the matrix until it is listed
-// here.
+// promisedRoles repeats the table in docs/operate/security.md for the routes that the store does
+// not declare. The first pattern that matches counts. A new route fails the matrix until it is
+// listed here.
 var promisedRoles = []struct {
 	route string
 	role  operation.Role

@@ -28,7 +28,8 @@ var (
 // TestQuota runs producers that never stop against three nodes of 400 MiB each. They get no_space,
 // no node ends, all nodes restart, pops go on, and writes resume. A node that was down while the
 // data was replaced catches up. By default the quota is small; -memory.full leaves it at its share
-// of the memory, and adds the remaining cases.
+// of the memory, and adds the remaining cases. With that flag, a service's writes stopped at about
+// 20 MiB of values of 10 bytes, and at 57 to 73 MiB of values of 1 MiB.
 func TestQuota(t *testing.T) {
 	t.Parallel()
 	service := filepath.Join(t.TempDir(), "hoard")

@@ -28,7 +28,8 @@ func readCertFile(t *testing.T, certs proc.Certs, name string) []byte {
 }
 
 // TestTLSRotation: the token, the CA and with it the nodes' certificates are replaced as
-// docs/operate/tls.md describes, while clients open a connection for each request and never retry.
+// docs/operate/security.md describes, while clients open a connection for each request and never
+// retry.
 func TestTLSRotation(t *testing.T) {
 	t.Parallel()
 	old, next := proc.NewCerts(t), proc.NewCerts(t)
