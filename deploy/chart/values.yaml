@@ -1,4 +1,6 @@
-# docs/operate/kubernetes.md has the procedures.
+# docs/operate/kubernetes.md has the procedures, for a release with the name drystone. A release
+# with the name jobs has the objects jobs-drystone. Each object names its namespace, so give
+# `helm template` the flag -n. `helm uninstall` keeps the volumes and the generated Secrets.
 
 image: localhost/drystone:latest
 imagePullPolicy: IfNotPresent

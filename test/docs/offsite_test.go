@@ -29,6 +29,13 @@ import (
 var offsite = regexp.MustCompile(`(?s)\n## Off the machine\n.*`)
 
 // TestOffsiteBackup runs the page's commands against `rclone serve s3`, while a client writes.
+//
+// The upload has these flags:
+//
+//   - --local-no-check-updated lets rclone upload the newest log file while it still grows.
+//   - --ignore-checksum keeps rclone from deleting a remote file when the local file disappears
+//     during the upload. The files have their own checksums, which restore verifies.
+//   - The others send the files in order, so that an interrupted run leaves a usable backup.
 func TestOffsiteBackup(t *testing.T) {
 	slow.Needs(t, "rclone", "curl")
 	if exec.Command("rclone", "serve", "s3", "--auth-key=a,b", "--help").Run() != nil {

@@ -3,20 +3,14 @@ package hosts
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
 
-// TestContainerLine runs the README's line, and uses the cluster through the published ports.
+// TestContainerLine runs the manual's trial cluster, and uses it through the published ports.
 func TestContainerLine(t *testing.T) {
 	e := newEngine(t)
-	readme := readFile(t, root, "README.md")
-	line := regexp.MustCompile(`(?m)^docker run (.*\\\n)*.*`).FindString(readme)
-	if line == "" {
-		t.Fatal("README.md has no line that begins with docker run")
-	}
-	e.start(line)
+	e.start(containerSteps(t, "docker run --rm --name drystone"))
 	e.await("cat background.log", "3 nodes up")
 	e.await("cat background.log", "warning: --insecure-bind")
 	expect(t, "the hosts of the published ports",

@@ -2,6 +2,9 @@
 // data. The conversion runs in the command-line client, not on a node, so it works with every
 // release whose nodes can export.
 //
+// An empty stack is left out, because Redis has no empty lists. Pending entries keep their delivery
+// counts and idle times, but the idle time of each consumer starts at 0.
+//
 // It reads the lines twice, in Scan and in Export.Write. It relies on the order of the lines and on
 // their exact JSON formatting, as package export writes them.
 package respexport
