@@ -28,15 +28,15 @@ tests:
           - exp_labels: {severity: critical, job: drystone, namespace: shop}
             exp_annotations:
               summary: "No node of drystone in shop answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
           - exp_labels: {severity: critical, job: drystone, cluster: east}
             exp_annotations:
               summary: "No node of east answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
           - exp_labels: {severity: critical, job: store}
             exp_annotations:
               summary: "No node of store answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
 
   - name: staging, with higher counts and no leader from minute 25 on, does not hide the namespace shop
     interval: 1m
@@ -61,7 +61,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - alertname: DrystoneJobsFailing
         eval_time: 24m
         exp_alerts:
@@ -69,7 +69,7 @@ tests:
             exp_annotations:
               summary: "Most jobs of mails fail"
               dashboard_url: "/#queues?name=mails&tab=delayed"
-              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+              runbook_url: docs/reference/monitoring.md#drystonejobsfailing
       - alertname: DrystoneQueueOld
         eval_time: 24m
         exp_alerts:
@@ -77,7 +77,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
       - alertname: DrystoneQueueOld
         eval_time: 30m
         exp_alerts:
@@ -85,7 +85,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   - name: staging, with higher counts and no leader from minute 25 on, does not hide the cluster shop
     interval: 1m
@@ -110,7 +110,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - alertname: DrystoneJobsFailing
         eval_time: 24m
         exp_alerts:
@@ -118,7 +118,7 @@ tests:
             exp_annotations:
               summary: "Most jobs of mails fail"
               dashboard_url: "/#queues?name=mails&tab=delayed"
-              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+              runbook_url: docs/reference/monitoring.md#drystonejobsfailing
       - alertname: DrystoneQueueOld
         eval_time: 24m
         exp_alerts:
@@ -126,7 +126,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
       - alertname: DrystoneQueueOld
         eval_time: 30m
         exp_alerts:
@@ -134,7 +134,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   - name: a cluster with the same labels and a higher log index does not silence another
     interval: 1m
@@ -155,7 +155,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   - name: node b has a full disk, and reports the queue as it was
     interval: 1m
@@ -177,7 +177,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: node b has no leader, and reports the queue as it was
     interval: 1m
@@ -199,7 +199,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: node b applies slowly, and reports the queue as it was
     interval: 1m
@@ -222,7 +222,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: node b lags behind its leader, and reports the queue as it was
     interval: 1m
@@ -246,7 +246,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: only a follower runs with --queue-metrics
     interval: 1m
@@ -263,7 +263,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   - name: without --queue-metrics, a follower's old total does not hide the leader's
     interval: 1m
@@ -280,7 +280,7 @@ tests:
             exp_annotations:
               summary: "A queue has new dead letters"
               dashboard_url: "/#queues"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: old dead letters are not new to a new Prometheus, or after a short or a long outage
     interval: 1m
@@ -311,12 +311,12 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
           - exp_labels: {severity: warning, job: other}
             exp_annotations:
               summary: "A queue has new dead letters"
               dashboard_url: "/#queues"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 160m, exp_alerts: []}
 
   - name: old dead letters are not new when their queue first gets metrics
@@ -341,7 +341,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: the alert names a pause, and gives a resumed queue five minutes
     interval: 1m
@@ -356,7 +356,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes, and the queue is paused"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
       - {alertname: DrystoneQueueOld, eval_time: 23m, exp_alerts: []}
       - alertname: DrystoneQueueOld
         eval_time: 26m
@@ -365,4 +365,4 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a does not answer scrapes"
-              runbook_url: docs/operate/monitoring.md#drystonenodedown
+              runbook_url: docs/reference/monitoring.md#drystonenodedown
   - interval: 1m
     input_series:
       - {series: 'up{instance="a",job="drystone"}', values: 1x58 0 0}
@@ -31,7 +31,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone}
             exp_annotations:
               summary: "a has no leader, and rejects writes"
-              runbook_url: docs/operate/monitoring.md#drystonenoleader
+              runbook_url: docs/reference/monitoring.md#drystonenoleader
   - interval: 1m
     input_series:
       - {series: 'drystone_has_leader{instance="a",job="drystone"}', values: 1x59 0}
@@ -50,7 +50,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The leader a reaches only 2 voters"
-              runbook_url: docs/operate/monitoring.md#drystonevoterunreachable
+              runbook_url: docs/reference/monitoring.md#drystonevoterunreachable
   - interval: 1m
     input_series:
       - {series: 'drystone_voters_reachable{instance="a",job="drystone"}', values: 3x60}
@@ -69,7 +69,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has seen more than 5 elections in 15 minutes"
-              runbook_url: docs/operate/monitoring.md#drystonefrequentelections
+              runbook_url: docs/reference/monitoring.md#drystonefrequentelections
   - interval: 1m
     input_series:
       - {series: 'drystone_leader_changes_total{instance="a",job="drystone"}', values: 1x49 4x10}
@@ -86,7 +86,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, peer: "2"}
             exp_annotations:
               summary: "Node 2 stays more than 1000 log entries behind"
-              runbook_url: docs/operate/monitoring.md#drystonefollowerlagging
+              runbook_url: docs/reference/monitoring.md#drystonefollowerlagging
   - interval: 1m
     input_series:
       - {series: 'drystone_peer_lag_entries{instance="a",job="drystone",peer="2"}', values: 3x58 5000 5000}
@@ -104,7 +104,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "More than 1% of the requests to a end with an unknown outcome"
-              runbook_url: docs/operate/monitoring.md#drystoneunknownoutcomes
+              runbook_url: docs/reference/monitoring.md#drystoneunknownoutcomes
   - interval: 1m
     input_series:
       - {series: 'drystone_requests_total{instance="a",job="drystone",operation="push",outcome="unknown",code="outcome_unknown"}', values: 0+5x60}
@@ -122,7 +122,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: quarantined}
             exp_annotations:
               summary: "a is excluded from its cluster"
-              runbook_url: docs/operate/monitoring.md#drystonequarantined
+              runbook_url: docs/reference/monitoring.md#drystonequarantined
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="ok"}', values: 1x60}
@@ -140,7 +140,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, kind: states_differ}
             exp_annotations:
               summary: "a may have lost writes: the states of the service differ"
-              runbook_url: docs/operate/monitoring.md#drystonestatesdiffer
+              runbook_url: docs/reference/monitoring.md#drystonestatesdiffer
       - {alertname: DrystoneWarning, eval_time: 1h, exp_alerts: []}
   - interval: 1m
     input_series:
@@ -160,7 +160,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has repaired a damaged data directory"
-              runbook_url: docs/operate/monitoring.md#drystonerepaired
+              runbook_url: docs/reference/monitoring.md#drystonerepaired
   - interval: 1m
     input_series:
       - {series: 'drystone_repairs_total{instance="a",job="drystone"}', values: 0x60}
@@ -179,7 +179,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The data on a takes more than 80% of max_data_bytes"
-              runbook_url: docs/operate/monitoring.md#drystonedatanearquota
+              runbook_url: docs/reference/monitoring.md#drystonedatanearquota
   - interval: 1m
     input_series:
       - {series: 'drystone_data_bytes{instance="a",job="drystone"}', values: 90x60}
@@ -197,7 +197,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: memory_full}
             exp_annotations:
               summary: "a rejects writes that add data"
-              runbook_url: docs/operate/monitoring.md#drystonememoryfull
+              runbook_url: docs/reference/monitoring.md#drystonememoryfull
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="memory_full"}', values: 0x60}
@@ -215,7 +215,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The deduplication table on a is more than 80% full"
-              runbook_url: docs/operate/monitoring.md#drystonededuplicationtablefilling
+              runbook_url: docs/reference/monitoring.md#drystonededuplicationtablefilling
   - interval: 1m
     input_series:
       - {series: 'drystone_requests_bytes{instance="a",job="drystone"}', values: 50x60}
@@ -234,7 +234,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a has little free disk space for its next snapshots"
-              runbook_url: docs/operate/monitoring.md#drystonedisklow
+              runbook_url: docs/reference/monitoring.md#drystonedisklow
   - interval: 1m
     input_series:
       - {series: 'drystone_disk_free_bytes{instance="a",job="drystone"}', values: 1000000000x60}
@@ -252,7 +252,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: drystone, state: disk_full}
             exp_annotations:
               summary: "The disk of a is full"
-              runbook_url: docs/operate/monitoring.md#drystonediskfull
+              runbook_url: docs/reference/monitoring.md#drystonediskfull
   - interval: 1m
     input_series:
       - {series: 'drystone_health{instance="a",job="drystone",state="disk_full"}', values: 0x60}
@@ -271,7 +271,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "Log writes on a are slow or stalled"
-              runbook_url: docs/operate/monitoring.md#drystonediskslow
+              runbook_url: docs/reference/monitoring.md#drystonediskslow
   - interval: 1m
     input_series:
       - {series: 'drystone_wal_fsync_duration_seconds_bucket{instance="a",job="drystone",le="0.25"}', values: 0+100x60}
@@ -289,7 +289,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "The backup folder of a is more than 10 minutes behind"
-              runbook_url: docs/operate/monitoring.md#drystonebackupstale
+              runbook_url: docs/reference/monitoring.md#drystonebackupstale
   - interval: 1m
     input_series:
       - {series: 'drystone_backup_last_success_timestamp_seconds{instance="a",job="drystone"}', values: 0+60x60}
@@ -307,7 +307,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, use: ca}
             exp_annotations:
               summary: "The ca certificate of a expires soon"
-              runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
+              runbook_url: docs/reference/monitoring.md#drystonecertificateexpiring
   - interval: 1m
     input_series:
       - {series: 'drystone_certificate_expiry_timestamp_seconds{instance="a",job="drystone",use="http"}', values: 5184000x60}
@@ -324,7 +324,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone}
             exp_annotations:
               summary: "a still serves requests without TLS or a token"
-              runbook_url: docs/operate/monitoring.md#drystoneplainrequests
+              runbook_url: docs/reference/monitoring.md#drystoneplainrequests
   - interval: 1m
     input_series:
       - {series: 'drystone_plain_requests_total{instance="a",job="drystone"}', values: 7x60}
@@ -341,7 +341,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, kind: tokens_file_invalid}
             exp_annotations:
               summary: "a has the warning tokens_file_invalid"
-              runbook_url: docs/operate/monitoring.md#drystonewarning
+              runbook_url: docs/reference/monitoring.md#drystonewarning
   - interval: 1m
     input_series:
       - {series: 'drystone_warning{instance="a",job="drystone",kind="tokens_file_invalid"}', values: 1x59 0}
@@ -359,7 +359,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, limit: max-script-steps}
             exp_annotations:
               summary: "a keeps refusing Redis commands at the limit max-script-steps"
-              runbook_url: docs/operate/monitoring.md#drystonelimitrefusals
+              runbook_url: docs/reference/monitoring.md#drystonelimitrefusals
   - interval: 1m
     input_series:
       - {series: 'drystone_limit_refusals_total{instance="a",job="drystone",limit="name"}', values: 0x44 9x15}
@@ -383,7 +383,7 @@ tests:
             exp_annotations:
               summary: "An item of mails in database 0 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=mails&db=0"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   - name: the link to a consumer group encodes its names
     interval: 1m
@@ -397,7 +397,7 @@ tests:
             exp_annotations:
               summary: "An item of a/b #1 in database 2 has waited for over 10 minutes"
               dashboard_url: "/#queues?name=a%2Fb+%231&db=2&group=c%26d"
-              runbook_url: docs/operate/monitoring.md#drystonequeueold
+              runbook_url: docs/reference/monitoring.md#drystonequeueold
 
   # Node b restarts, then a job of mails dies, and then a job of a queue without metrics.
   - interval: 1m
@@ -414,7 +414,7 @@ tests:
             exp_annotations:
               summary: "mails has new dead letters"
               dashboard_url: "/#queues?name=mails&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
       - alertname: DrystoneDeadLettersRising
         eval_time: 55m
@@ -423,7 +423,7 @@ tests:
             exp_annotations:
               summary: "A queue has new dead letters"
               dashboard_url: "/#queues"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
 
   - name: a new queue has dead letters from its first sample on
     interval: 1m
@@ -437,7 +437,7 @@ tests:
             exp_annotations:
               summary: "new has new dead letters"
               dashboard_url: "/#queues?name=new&tab=dead"
-              runbook_url: docs/operate/monitoring.md#drystonedeadlettersrising
+              runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
 
   - name: from minute 20 to 40, most jobs of a busy queue fail, and all jobs of a new queue
@@ -456,12 +456,12 @@ tests:
             exp_annotations:
               summary: "Most jobs of mails fail"
               dashboard_url: "/#queues?name=mails&tab=delayed"
-              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+              runbook_url: docs/reference/monitoring.md#drystonejobsfailing
           - exp_labels: {severity: warning, job: drystone, db: "0", queue: new}
             exp_annotations:
               summary: "Most jobs of new fail"
               dashboard_url: "/#queues?name=new&tab=delayed"
-              runbook_url: docs/operate/monitoring.md#drystonejobsfailing
+              runbook_url: docs/reference/monitoring.md#drystonejobsfailing
       - {alertname: DrystoneJobsFailing, eval_time: 55m, exp_alerts: []}
 
   - name: failures are old or a minority, while node b replays its log and a stack is recreated
@@ -497,7 +497,7 @@ tests:
           - exp_labels: {severity: critical, job: drystone}
             exp_annotations:
               summary: "No node of drystone answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
       - {alertname: DrystoneClusterDown, eval_time: 20m, exp_alerts: []}
 
   - name: a rolling restart does not page, nor does the restart of a single node
@@ -532,7 +532,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, job: drystone, use: peer}
             exp_annotations:
               summary: "The peer certificate of a has expired"
-              runbook_url: docs/operate/monitoring.md#drystonecertificateexpiring
+              runbook_url: docs/reference/monitoring.md#drystonecertificateexpiring
 
   - name: a new Prometheus pages for the chart's job, and not for its workers
     interval: 1m

@@ -16,12 +16,12 @@ tests:
           - exp_labels: {severity: critical, job: drystone}
             exp_annotations:
               summary: "No node of drystone answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
       - alertname: DrystoneClusterDown
         eval_time: 7d
         exp_alerts:
           - exp_labels: {severity: critical, job: drystone}
             exp_annotations:
               summary: "No node of drystone answers scrapes"
-              runbook_url: docs/operate/monitoring.md#drystoneclusterdown
+              runbook_url: docs/reference/monitoring.md#drystoneclusterdown
       - {alertname: DrystoneClusterDown, eval_time: 7d2h, exp_alerts: []}

@@ -43,7 +43,7 @@ func measureFar(ctx context.Context, t *trial) error {
 		link.Impose(proxy.Faults{Latency: roundTrip / 2})
 		s.proxies = append(s.proxies, link.Address())
 	}
-	// docs/operate/monitoring.md recommends these timeouts for a round trip of this length.
+	// docs/reference/monitoring.md recommends these timeouts for a round trip of this length.
 	if err := s.serve(ctx, "--election", "1s", "--heartbeat", "160ms"); err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ package warning
 var (
 	DataNearQuota = declare("data_near_quota", advisory,
 		"The data takes 80 % of `max-data-bytes` or more. Remove data, or raise the "+
-			"[quota](sizing.md)")
+			"[quota](../operate/sizing.md)")
 	QuotaAboveMemory = declare("quota_above_memory", advisory,
 		"`max-data-bytes` is more than a quarter of the node's memory (an eighth for a service), "+
 			"which may be full first")
@@ -15,16 +15,18 @@ var (
 		"The live heap takes two thirds of the node's memory (half for a service). "+
 			"Remove data, or add memory")
 	ScriptsDropped = declare("scripts_dropped", advisory,
-		"The [texts of `SCRIPT LOAD`](../reference/scripts.md#stored-texts) have exceeded their "+
+		"The [texts of `SCRIPT LOAD`](scripts.md#stored-texts) have exceeded their "+
 			"bound since the last `SCRIPT FLUSH`")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
-		"The [deduplication table](../reference/requests.md#table-size) is more than half full")
+		"The [deduplication table](requests.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,
 		"That table is full, and writes with a new idempotency key are refused")
 	LimitRefusals = declare("limit_refusals", advisory,
-		"Redis commands are [repeatedly refused](#slow-and-refused-commands) at one limit")
+		"Redis commands are "+
+			"[repeatedly refused](../operate/troubleshooting.md#slow-and-refused-commands) at one "+
+			"limit")
 	ReturnsRefused = declare("returns_refused", urgent,
-		"The node cannot put back [undelivered items](../reference/redis.md#undelivered-items), "+
+		"The node cannot put back [undelivered items](redis.md#undelivered-items), "+
 			"and would lose them if it stopped. The message has the cause")
 	TooManyQueues = declare("too_many_queues", advisory,
 		"More than 1,000 queues match [`--queue-metrics`](#queues), and the others have no metrics")
@@ -41,57 +43,59 @@ var (
 var (
 	DirectoryDamaged = declare("directory_damaged", urgent,
 		"The daily check found a file damaged or unreadable, and could not "+
-			"[rewrite](lost-nodes.md#a-damaged-data-directory) it")
+			"[rewrite](../operate/lost-nodes.md#a-damaged-data-directory) it")
 	FilesMissing = declare("files_missing", urgent,
 		"The data directory, or a file that a restart needs, was "+
-			"[deleted or replaced](lost-nodes.md#deleted-files). Back up before any restart")
+			"[deleted or replaced](../operate/lost-nodes.md#deleted-files). Back up before any restart")
 )
 
 // Warnings about the cluster's members.
 var (
 	NodeAlone = declare("node_alone", urgent,
 		"The node is its cluster's only member, although `--cluster` lists other nodes. "+
-			"[Let them join](cluster.md#first-start)")
+			"[Let them join](../operate/cluster.md#first-start)")
 	CalledByOtherCluster = declare("called_by_other_cluster", urgent,
 		"Members of another cluster keep calling the node, so there are "+
-			"[two clusters](troubleshooting.md#the-nodes-have-formed-separate-clusters)")
+			"[two clusters](../operate/troubleshooting.md#the-nodes-have-formed-separate-clusters)")
 	OldClusterRunning = declare("old_cluster_running", urgent,
-		"The node's cluster was replaced by [a restore or a recovery](lost-nodes.md#a-lost-majority), "+
-			"but still runs. Stop its nodes")
+		"The node's cluster was replaced by "+
+			"[a restore or a recovery](../operate/lost-nodes.md#a-lost-majority), but still runs. Stop "+
+			"its nodes")
 	PeerListenerFailing = declare("peer_listener_failing", urgent,
 		"The node cannot accept connections from its peers, for example because the program has "+
 			"closed `Options.Listener`. Fix the cause in the message, or restart the node")
 	ListedNotMember = declare("listed_not_member", advisory,
 		"`--cluster` lists a node that has never been a member. "+
-			"[Add it](lost-nodes.md#add-or-remove-a-node), or correct the flag")
+			"[Add it](../operate/lost-nodes.md#add-or-remove-a-node), or correct the flag")
 	NonVoterUnavailable = declare("non_voter_unavailable", advisory,
-		"A [non-voter](cluster.md#non-voters) is down, full or behind, or holds back a cluster "+
-			"version. Writes are not affected")
+		"A [non-voter](../operate/cluster.md#non-voters) is down, full or behind, or holds back a "+
+			"cluster version. Writes are not affected")
 	LearnerFull = declare("learner_full", advisory,
-		"A [new node](lost-nodes.md#add-or-remove-a-node) is not promoted, because its disk or "+
-			"memory is full. Give it more space, or remove it")
+		"A [new node](../operate/lost-nodes.md#add-or-remove-a-node) is not promoted, because its "+
+			"disk or memory is full. Give it more space, or remove it")
 	RepeatedSnapshots = declare("repeated_snapshots", advisory,
 		"A follower needs one snapshot after another, because "+
 			"[too much is written](../guides/service-disk.md#operating-it) while it receives and loads "+
 			"one. Pause or slow the writes until it has caught up")
 	WaitingToStop = declare("waiting_to_stop", advisory,
-		"The node was asked to stop, and [waits](cluster.md#restarting-nodes) until a majority is "+
-			"available without it")
+		"The node was asked to stop, and [waits](../operate/cluster.md#restarting-nodes) until a "+
+			"majority is available without it")
 	NameNotRegistered = declare("name_not_registered", advisory,
-		"Another member has the node's [name](lost-nodes.md#names)")
+		"Another member has the node's [name](../operate/lost-nodes.md#names)")
 )
 
 // Warnings about clocks.
 var (
 	ClockSkew = declare("clock_skew", advisory,
 		"A member's wall clock is more than 2 s from "+
-			"[the cluster's](../reference/data-model.md#the-wall-clock). Check NTP")
+			"[the cluster's](data-model.md#the-wall-clock). Check NTP")
 )
 
 // Warnings about backups.
 var (
 	BackupFailing = declare("backup_failing", advisory,
-		"The [continuous backup](backup.md#continuous-backup) cannot write or delete its files")
+		"The [continuous backup](../operate/backup.md#continuous-backup) cannot write or delete "+
+			"its files")
 	BackupStalled = declare("backup_stalled", advisory,
 		"The backup folder has not responded for 5 s")
 	BackupBehind = declare("backup_behind", advisory,
@@ -107,7 +111,8 @@ var (
 // Warnings about tokens and certificates.
 var (
 	AllowPlain = declare("allow_plain", advisory,
-		"The node runs with `--allow-plain`. [Finish the move](tls.md#move-a-running-cluster-to-tls)")
+		"The node runs with `--allow-plain`. "+
+			"[Finish the move](../operate/tls.md#move-a-running-cluster-to-tls)")
 	TokensFileInvalid = declare("tokens_file_invalid", urgent,
 		"The changed tokens file is unreadable or invalid. It adds no token until you fix it")
 	NoTokens = declare("no_tokens", advisory,
@@ -117,10 +122,11 @@ var (
 	CertificateNotReplaced = declare("certificate_not_replaced", urgent,
 		"Peers or clients would refuse a changed certificate or CA, so the former stays in force")
 	CertificateSuspect = declare("certificate_suspect", advisory,
-		"Clients [may refuse](tls.md#renewals) the HTTP certificate in use, for its names or its chain")
+		"Clients [may refuse](../operate/tls.md#renewals) the HTTP certificate in use, for its "+
+			"names or its chain")
 	CertificateExpiring = declare("certificate_expiring", advisory,
-		"A certificate, a CA of its chain, or [a client CA](tls.md#expiry-of-a-client-ca) is in the "+
-			"last tenth of its life")
+		"A certificate, a CA of its chain, or "+
+			"[a client CA](../operate/tls.md#expiry-of-a-client-ca) is in the last tenth of its life")
 	CertificateUnusable = declare("certificate_unusable", urgent,
 		"Peers or clients refuse a certificate in use, so new connections fail")
 	PeerRefusesCertificate = declare("peer_refuses_certificate", urgent,
@@ -132,7 +138,8 @@ var (
 // Warnings about upgrades.
 var (
 	UpgradesHeld = declare("upgrades_held", advisory,
-		"The node runs with `--hold-upgrades`. [Finish the upgrade](cluster.md#upgrade), or roll it back")
+		"The node runs with `--hold-upgrades`. "+
+			"[Finish the upgrade](../operate/cluster.md#upgrade), or roll it back")
 	HoldTooLate = declare("hold_too_late", advisory,
 		"`--hold-upgrades` has no effect, because the cluster version has already risen")
 )
@@ -146,13 +153,13 @@ var (
 			"[replay differs](../guides/service-upgrades.md#comparison-of-states)")
 	SnapshotFailing = declare("snapshot_failing", urgent,
 		"A service's own encoder [cannot write its state]"+
-			"(../reference/service-reference.md#a-state-that-cannot-be-saved), so the log grows")
+			"(service-reference.md#a-state-that-cannot-be-saved), so the log grows")
 	LoopMistake = declare("loop_mistake", urgent,
 		"A service's loop [left `Restore` unread, or wrote a snapshot too late]"+
-			"(../reference/service-reference.md#mistakes-in-the-loop). Fix the program")
+			"(service-reference.md#mistakes-in-the-loop). Fix the program")
 	EmptySnapshot = declare("empty_snapshot", advisory,
 		"A service's loop [wrote nothing to `Save`]"+
-			"(../reference/service-reference.md#a-save-without-bytes), so the log grows, and the state "+
+			"(service-reference.md#a-save-without-bytes), so the log grows, and the state "+
 			"may be lost. Save at least one byte")
 	LargePlainCollection = declare("large_plain_collection", advisory,
 		"A service's state has a large Go map or slice, which belongs in a `drystone.Map`")

@@ -30,7 +30,7 @@ func TestKindsAreDistinctLabels(t *testing.T) {
 }
 
 func TestTableInDocs(t *testing.T) {
-	const path = "../../../docs/operate/monitoring.md"
+	const path = "../../../docs/reference/monitoring.md"
 	want := "| kind | urgent | meaning |\n|---|---|---|\n"
 	for _, d := range Declarations() {
 		want += fmt.Sprintf("| `%s` | %s | %s |\n", d.Kind,

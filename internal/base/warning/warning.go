@@ -29,7 +29,7 @@ type Declaration struct {
 	// Urgent is set if a rolling restart must not continue, mostly because a restarted node could not
 	// come back. Such a warning fails `status --check`.
 	Urgent  bool
-	Meaning string // Markdown for the table in docs/operate/monitoring.md
+	Meaning string // Markdown for the table in docs/reference/monitoring.md
 }
 
 const advisory, urgent = false, true

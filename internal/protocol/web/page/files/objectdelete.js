@@ -1,5 +1,7 @@
 // Deleting a name of any type, in any database. The store has conditions only for the strings and
 // the lists of database 0. For the others, the page compares the object right before the request.
+// It compares the size and up to 100 members, and only the first 4,096 bytes of a long value. So it
+// misses a change elsewhere in the object, and a change between that read and the request.
 import { checkNoAlarms, deleteAroundAlarms, noNewAlarm } from "./alarms.js";
 import { failure } from "./api.js";
 import { confirmCurrent, conflict, readNow, Refusal } from "./confirm.js";

@@ -1,5 +1,7 @@
 // The URL of the view Queues. It has the open queue, as in #queues?name=mails&db=0&tab=dead, and
-// the position in the list. Alerts and bookmarks depend on its format.
+// the position in the list. Alerts and bookmarks depend on its format. `tab` is waiting, reserved,
+// delayed, pending or dead, `group` is a consumer group of a stream, and `unique` is the name or ID
+// of a job to find in the queue.
 import { decodeName, encodeName } from "./names.js";
 
 /**
