@@ -7,7 +7,8 @@ import (
 )
 
 // Schedule gives the times of a periodic job. The schedules of github.com/robfig/cron can be used,
-// except for @every: use Every instead.
+// except for @every: use Every instead. A cron line is in UTC unless it begins with CRON_TZ=, and
+// may then skip or repeat a run when the clocks change. Daily and Weekly do neither.
 type Schedule interface {
 	// Next returns the first time that is later than after, or the zero time if there is none. The
 	// times must be the same on every host, whenever it asks. Repeat passes after in UTC, and may

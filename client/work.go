@@ -59,7 +59,8 @@ type WorkOptions struct {
 	// none is paused. It does not wait for pending jobs: see Jobs.EnqueueWhen.
 	UntilEmpty bool
 	// Drain shuts the worker down gracefully when it is closed: Work takes no more jobs, and returns
-	// when the running ones have finished.
+	// when the running ones have finished. If a node dies during a reserve, the drain can take a whole
+	// Lease, and a stop can take StopTimeout and 2 s more.
 	Drain <-chan struct{}
 	// DrainTimeout limits how long a drain waits for the running jobs. After it, their contexts end,
 	// and the jobs that fail are returned uncounted. The default is no limit. If ctx ends sooner,

@@ -30,6 +30,20 @@ const (
 
 // Relay moves the jobs of committed rows to drystone. Any number of relays may share a table, on
 // any hosts. It also works on the table of release 0.10.
+//
+// A relay has these requirements of the database:
+//
+//   - Its role needs SELECT, UPDATE and DELETE. Under row-level security, it also needs a policy
+//     with USING (true), or BYPASSRLS.
+//   - If the default isolation is serializable, its polls make other transactions fail more often.
+//     Set default_transaction_isolation to read committed for the relay.
+//   - Behind pgbouncer with transaction pooling, the driver must not rely on prepared statements.
+//     Give pgx default_query_exec_mode=exec.
+//   - Unless the database's encoding is UTF-8, give pgx client_encoding=UTF8 in all programs.
+//
+// One row can block others: its batch or its stack if a proxy always fails it, and the stacks that
+// sort after it if PostgreSQL cannot send its stack's name. To skip such a row, set its column
+// error to any text.
 type Relay struct {
 	// DB is the database with the table. For a pool of pgx, use stdlib.OpenDBFromPool.
 	DB *sql.DB

@@ -3,7 +3,8 @@ package outbox
 import "strings"
 
 // Schema is one SQL statement that creates the table outbox, or extends the table of release 0.10
-// and keeps its rows. Any number of hosts may execute it at each start.
+// and keeps its rows. Any number of hosts may execute it at each start. In a migration of
+// goose, it needs StatementBegin and StatementEnd around it.
 //
 // If the table is up to date, the statement blocks no insert. To extend a table, it needs a moment
 // at which all transactions that use the table end within 750 ms. It retries every 2 s until then,
@@ -75,7 +76,8 @@ BEGIN
 END $$;`
 
 // SchemaOf returns a statement like [Schema] for a table of another name. Pass the same name to
-// [EnqueueInto] and in [Relay.Table]. Several such tables can share a schema.
+// [EnqueueInto] and in [Relay.Table]. Several such tables can share a schema, and each needs relays
+// of its own.
 //
 // The name is "name" or "schema.name", and that schema must exist. Each part has only lower-case
 // letters, digits and _. The name has at most 55 bytes, because its index is called name_pending,
