@@ -43,7 +43,19 @@ type handle = application.Handle
 // The state and the inputs are encoded field by field. For more speed, give a type the methods
 // AppendBinary and UnmarshalBinary. The log and the snapshots then use them, so UnmarshalBinary
 // must read what earlier releases wrote. Such values must be immutable: replace them instead of
-// modifying them.
+// modifying them. Ship the reader of a new format one release before AppendBinary writes it.
+//
+// A restored state equals the saved one, including the difference between nil and empty, time
+// zones, and pointers and Go maps that are shared or form a cycle. These values are exceptions:
+//
+//   - A pointer to a field, an element or a package variable gets its own copy, and so do slices
+//     that share an array.
+//   - A slice that contains itself, with no pointer in the cycle, cannot be saved.
+//   - A type with AppendBinary keeps what its methods preserve. An input that its own
+//     UnmarshalBinary rejects is refused with the code "bad_command".
+//   - A unique.Handle does not equal a new handle of the same value. Store the value.
+//   - A strings.Builder panics at its next write. Store a string or a []byte.
+//   - A time in a zone that time.LoadLocation does not know loses its daylight saving rules.
 func New[S any](name string) *App[S] {
 	mustBeValidName("application", name)
 	a := &App[S]{}
@@ -73,7 +85,7 @@ func (a *App[S]) Help(text string) *App[S] {
 // before any write.
 //
 // If a release adds the application's first timer, the timer starts once all members run that
-// release. Every later release must keep a timer.
+// release. Every later release must keep a timer. The timer keeps running at the quota.
 func (a *App[S]) Timer(do func(*S, *Context) time.Duration) {
 	var timer func(any, application.Context) time.Duration
 	if do != nil {
@@ -89,6 +101,29 @@ func (a *App[S]) Timer(do func(*S, *Context) time.Duration) {
 //
 // Versions are consecutive. The first upgrade is to version 2, or to the version after [App.Since].
 // Upgrade panics if version is not the next in that sequence.
+//
+// A new read of a release that declares a version works only once that version has risen. If change
+// panics, the release's new features stay refused. The cluster runs change again once all members
+// run a release that declares one more version.
+//
+// # Changes that need care
+//
+// Put the fix of a panic behind a version, so that the old code goes on panicking until then.
+// Otherwise the first fixed node acknowledges writes that the old majority rolls back. Its replay
+// may also execute a write whose caller was told that nothing changed.
+//
+// Old and new nodes must return the same result for a write. So tag a new field of a result
+// `json:",omitzero"`, and set it only when the caller has used a new input field, or after the
+// version has risen.
+//
+// The condition of [WriteWhen] cannot see the version. To change it, add an operation with a new
+// name. Or let change set a boolean in the state, and keep the old condition until that is true.
+//
+// A release that changes [App.Hash] must keep the old hash until such a boolean is true, because a
+// node that replays its log compares its hashes with the old release's. Before the first release
+// with Hash, pause the writes, wait a minute, and let every node take a snapshot. Resume the writes
+// once the first node runs that release. The first release with Hash or [App.Snapshot] also needs a
+// version.
 func (a *App[S]) Upgrade(version int, change func(*S, *Context)) {
 	app := application.Of(a)
 	if next := app.Version() + 1; version != next {
@@ -123,7 +158,8 @@ func (a *App[S]) Since(version int) {
 // If freeze panics, or the view's WriteTo fails by itself, the node keeps its log, warns, and tries
 // again after a second, or after ten times as long as the failed attempt took. An error of the
 // node's own io.Writer counts as a disk failure, whatever WriteTo returns. The node also needs
-// these functions to roll back a write that panics, and stops if they fail then.
+// these functions to roll back a write that panics, and stops if they fail then. It does not check
+// that restore can read a new snapshot, so test that with drystonetest.Check.
 func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reader) error) {
 	app := application.Of(a)
 	app.Freeze, app.Restore = nil, nil
@@ -141,7 +177,12 @@ func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reade
 // By default, nodes compare a hash of the whole state every 30 seconds, or less often if that would
 // take more than 1% of one core. With [App.Snapshot] and without Hash, they compare only the
 // results of all writes. A release that changes the hash, or is the first to call Hash or Snapshot,
-// must declare a new version with [App.Upgrade].
+// must declare a new version: see [App.Upgrade] for the steps.
+//
+// A starting node also checks its replay against a recent comparison in its log. That check misses
+// the writes of the last minute before the stop, and skips a state in which a type other than
+// time.Time has AppendBinary. A program that embeds its node accepts a differing replay by calling
+// [Node.Write] with the operation "settings/accept-replay" and a nil input.
 func (a *App[S]) Hash(of func(*S) uint64) {
 	var hash func(any) uint64
 	if of != nil {

@@ -26,7 +26,8 @@ import (
 // Options.Dir was put back. The node then stops at every start, before it takes part in the cluster
 // and before the loop gets an entry. It also stops if the position has another history: the log has
 // other commands than the program has applied, or Options.Dir is from before a restore, a recovery
-// or a replacement that the program's state has been through.
+// or a replacement that the program's state has been through. The node cannot check a state that is
+// older than its last snapshot, and replaces it.
 //
 // The loop gets no entry with Save, but two other kinds: see [Entry.Flush] and [Entry.Freeze].
 // OpenDiskLog copies position, and returns an error if it did not come from Entry.Position.
@@ -55,6 +56,23 @@ import (
 // 32 MiB and at most 1 GiB, plus twice the size of the commands that are not applied yet. With less
 // free space it refuses writes with the code "no_space", except those that [Log.Frees] accepts. The
 // heap that the database uses counts towards the node's memory.
+//
+// # Catching up
+//
+// A follower that needs the whole state catches up only if the log that is written meanwhile fits
+// into memory. So keep the rate of writes within both limits:
+//
+//	rate × copy          < max(memory / 6, trailing)
+//	rate × (copy + load) < memory / 16 + trailing
+//
+// rate is the bytes of commands per second, plus about 128 for each log entry. copy is the time to
+// write the state out and send it, and load is the time of the loop's Restore. memory is that of
+// the smallest node, and trailing is the flag --trailing-bytes. For a state below a twelfth of the
+// memory, replace memory / 6 with twice the state's size.
+//
+// For example, take nodes with 8 GiB, and a state that takes 300 s to copy and 1,200 s to load. The
+// second limit is (512 + 16) MiB / 1,500 s, or 0.35 MiB/s. With --trailing-bytes=1GiB on all nodes
+// it is 1 MiB/s, and each node keeps that much more log in memory and on disk.
 //
 // # Moving from OpenLog
 //
@@ -85,6 +103,9 @@ func OpenDiskLog(o Options, position []byte) (*Log, error) {
 // A position is opaque, and has about 2 KiB at most unless the disk is full. It includes the latest
 // replies, so call it after [Entry.Reply], and before the loop's body ends. Each call returns a new
 // slice, which the program may keep.
+//
+// Each node has different positions, so leave them out when you compare databases. A loop that
+// commits each command by itself must store the position even for a command that it refuses.
 func (e *Entry) Position() []byte {
 	if e.position == nil {
 		return nil

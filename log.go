@@ -92,7 +92,12 @@ type Entry struct {
 // bytes, is a failed snapshot, because the loop has probably taken it for a command.
 //
 // The nodes compare their results, so the result of a command must not change between releases of
-// the program. Reply with a code, and let the proposer turn it into a message.
+// the program. Reply with a code, and let the proposer turn it into a message. Marshal protobuf
+// with the option Deterministic.
+//
+// To return a value that differs between nodes, put a random token into the command, and register a
+// channel under that token before Propose. The loop sends to the channel, without blocking, if its
+// node has one. After a retry or a snapshot, the channel may receive nothing.
 func (e *Entry) Reply(result []byte) {
 	if e.positioned {
 		panic("drystone: Entry.Reply must be called before Entry.Position")
@@ -288,7 +293,8 @@ func (l *Log) Sync(ctx context.Context) error {
 	return l.Node().Read(ctx, application.Sync.Name, nil, nil)
 }
 
-// Close stops the node, which ends the loop over [Log.Committed].
+// Close stops the node, which ends the loop over [Log.Committed]. After Close or [Entry.Fail], the
+// loop may end without an [Entry.Flush], so it must roll back its open transaction.
 func (l *Log) Close() error {
 	if l.isDetached() {
 		l.node.cancel()

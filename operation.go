@@ -71,6 +71,9 @@ type Caller interface {
 // see [Error]. A node does not undo a change that precedes an error. The command dev and package
 // drystonetest report that mistake. If do panics, its changes are rolled back, and the caller
 // receives [ErrPanicked].
+//
+// The check for a change before an error copies the state. It skips writes if that takes over a
+// tenth of the time, and skips a state of more than 4 MiB that has [App.Snapshot].
 func Write[S, In, Out any](
 	a *App[S], name string, do func(*S, *Context, In) (Out, error),
 ) *Operation[In, Out] {
@@ -79,6 +82,9 @@ func Write[S, In, Out any](
 
 // Read declares an operation that does not change the state. do runs only on the node that receives
 // the call, and by default sees every write that was acknowledged before the call began.
+//
+// The node's writes wait while do runs. A read that takes more than half of the caller's timeout
+// may run several times, and fail with the code "no_leader".
 func Read[S, In, Out any](
 	a *App[S], name string, do func(*S, *Context, In) (Out, error),
 ) *Operation[In, Out] {

@@ -22,12 +22,15 @@ import (
 // must be deterministic. From there the new release is tested as in [Check], with the invariants.
 //
 // Inputs are generated as in Check. A changed rule is found only if an input reaches it, so use
-// [Inputs] to cover both sides of it.
+// [Inputs] to cover both sides of it. Any panic fails the test, so also use Inputs to avoid the
+// calls that panic in the old release. Test the new rule itself with [NewMachine], which also
+// reveals a missing App.Upgrade.
 //
 // Upgrade also compares the types of the state and of the inputs. It logs a warning for each change
 // that could stop a node, whether or not a history runs into it; `go test -v` shows these.
 //
 // Keep the old release's functions, or a copy of them, for as long as you support upgrades from it.
+// If the state and its operations have their own package, the test can import a copy of it.
 func Upgrade[Old, New any](
 	t *testing.T, from *drystone.App[Old], to *drystone.App[New], invariants ...func(*New) error,
 ) {

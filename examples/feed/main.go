@@ -1,4 +1,5 @@
 // Command feed is a replicated feed of changes. A reader follows it with a blocking read.
+// The reader keeps its own position, so it misses no change, and can resume at any node.
 package main
 
 import (

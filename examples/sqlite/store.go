@@ -29,7 +29,8 @@ func openStore(path string) *store {
 }
 
 // open opens the database in WAL mode, in which a reader keeps its view while writes go on. It sets
-// synchronous=FULL, because a power cut could otherwise undo a commit.
+// synchronous=FULL, because a power cut could otherwise undo a commit. It turns on foreign_keys
+// here, because that pragma does nothing within a transaction.
 //
 // open never migrates the schema. The nodes start at different points of the log, so a migration
 // here would make their databases differ.
@@ -79,7 +80,10 @@ func (s *store) apply(commands *drystone.Log) {
 }
 
 // freeze calls pass with a function that writes the database's file as it is now, page by page. The
-// node waits for that function to return before any restore.
+// node waits for that function to return before any restore. The WAL grows until it returns.
+//
+// A copy of the file would lack the commits in the WAL, and VACUUM INTO cannot run inside a read
+// transaction. Another driver may need SQLITE_ENABLE_DBPAGE_VTAB for the table sqlite_dbpage.
 func (s *store) freeze(pass func(write func(io.Writer) error)) error {
 	view, err := s.db.Begin()
 	if err != nil {
@@ -153,7 +157,8 @@ func (s *store) restore(snapshot io.Reader, position []byte) error {
 // checkReplaceable returns an error if the database has no position, but has rows or tables that
 // open did not create. Such data did not come from the log, so this may be its only copy. An
 // interrupted restore never leaves such a database, because the data and the position arrive in one
-// rename.
+// rename. A program that restores in place must first mark the database as incomplete, and skip
+// this check while the mark is set.
 func (s *store) checkReplaceable() error {
 	if s.position() != nil {
 		return nil

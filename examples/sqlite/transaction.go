@@ -58,7 +58,8 @@ func isViolation(err error) bool {
 }
 
 // checkDeferredKeys finds a violation that SQLite would report only at COMMIT, and not at RELEASE.
-// That commit would fail on every node, and again at every start.
+// That commit would fail on every node, and again at every start. With a driver that lacks
+// SQLITE_DBSTATUS_DEFERRED_FKS, use immediate keys.
 func (tx *transaction) checkDeferredKeys() error {
 	return tx.conn.Raw(func(conn any) error {
 		violated, _, err := conn.(sqlite.DBStatus).Status(sqlite.DBStatusDeferredFKs, false)
