@@ -59,6 +59,10 @@ func TestPagesOfAService(t *testing.T) {
 		"docs/reference/service-reference.md")
 }
 
+// redisLibraries matches the section of the Redis guide whose snippets test/redisclients runs, up
+// to the start of the next heading.
+var redisLibraries = regexp.MustCompile(`(?s)\n## Libraries\n.*?\n## `)
+
 // followPages follows the pages in order, in one shell and one directory.
 func followPages(t *testing.T, pages ...string) {
 	slow.Needs(t, "curl")
@@ -69,6 +73,9 @@ func followPages(t *testing.T, pages ...string) {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		must(t, err)
 		text = offsite.ReplaceAll(text, nil)
+		if page == "docs/guides/redis.md" {
+			text = redisLibraries.ReplaceAll(text, []byte("\n## "))
+		}
 		for _, s := range readSteps(t, withPorts(t, base, string(text))) {
 			s.typed = spared(s.typed, base)
 			m.follow(s)

@@ -8,9 +8,10 @@ import (
 	"testing"
 )
 
-// The first table of failover.md has the sums of the figures that it records for each event.
+// The guide's table of losses has the sums of the figures that bench/failover.md records for each
+// event.
 func TestTableOfLibraries(t *testing.T) {
-	sums := readTable(t, "docs/internals/failover.md", "library")[1:]
+	sums := readTable(t, redisGuide, "library | lost")[1:]
 	if len(sums) != len(drystoneLibraries) {
 		t.Fatalf("the table has %d libraries, want %d", len(sums), len(drystoneLibraries))
 	}
@@ -24,9 +25,9 @@ func TestTableOfLibraries(t *testing.T) {
 	}
 }
 
-// sumColumn adds up a library's column in failover.md. It returns dashes if there is none.
+// sumColumn adds up a library's column in bench/failover.md. It returns dashes if there is none.
 func sumColumn(t *testing.T, system, library string) (lost, ranTwice string) {
-	rows := readTable(t, "docs/internals/failover.md", system)
+	rows := readTable(t, "bench/failover.md", system)
 	column := slices.Index(rows[0], library)
 	if column < 0 {
 		return "–", "–"
@@ -42,13 +43,13 @@ func sumColumn(t *testing.T, system, library string) (lost, ranTwice string) {
 	return formatCount(sum.lost), formatCount(sum.ranTwice)
 }
 
-// readTable returns the header and rows of the first Markdown table that begins with a word.
-func readTable(t *testing.T, page, word string) (rows [][]string) {
-	_, table, found := strings.Cut(string(must(os.ReadFile("../../"+page))), "\n\n| "+word)
+// readTable returns the header and rows of the first Markdown table that begins with a prefix.
+func readTable(t *testing.T, page, prefix string) (rows [][]string) {
+	_, table, found := strings.Cut(string(must(os.ReadFile("../../"+page))), "\n\n| "+prefix)
 	if !found {
-		t.Fatalf("%s has no table that begins with %q", page, word)
+		t.Fatalf("%s has no table that begins with %q", page, prefix)
 	}
-	table, _, _ = strings.Cut(word+table, "\n\n")
+	table, _, _ = strings.Cut(prefix+table, "\n\n")
 	for line := range strings.Lines(table) {
 		if !strings.HasPrefix(line, "|-") {
 			rows = append(rows, strings.Split(strings.Trim(line, "| \n"), " | "))

@@ -72,7 +72,7 @@ func (results failoverResults) sum(event, library string) (sum jobTotals) {
 	return sum
 }
 
-// print writes the tables of failover.md in Markdown.
+// print writes the tables of bench/failover.md and the Redis guide's table of losses in Markdown.
 func (results failoverResults) print(w io.Writer) {
 	if runs := results.of("groups"); len(runs) > 0 {
 		events := slices.Concat(allEvents, []brokerEvent{remainingJobs})
@@ -89,7 +89,7 @@ func (results failoverResults) print(w io.Writer) {
 	printEventTable(w, "Redis", listLibraries, redis.eventRows(allEvents, listLibraries))
 
 	if len(drystone)+len(redis) > 0 {
-		fmt.Fprintf(w, "\nFor the first table: %s jobs on drystone (runs: %d), %s on Redis (runs: %d).\n",
+		fmt.Fprintf(w, "\nFor the guide's table: %s jobs on drystone (runs: %d), %s on Redis (runs: %d).\n",
 			formatCount(drystone.sum("", "").acknowledged), len(drystone),
 			formatCount(redis.sum("", "").acknowledged), len(redis))
 		own := drystoneLibraries[0].name

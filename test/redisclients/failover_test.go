@@ -20,7 +20,7 @@ var fullFailover = flag.Bool("failover.full", false,
 	"TestFailover has three runs of all events, and on redis-server too")
 
 // TestFailover keeps real job libraries busy while servers restart, stall and fail. It counts lost
-// jobs and exits of workers. `make failover` runs its full form: see docs/internals/failover.md.
+// jobs and exits of workers. `make failover` runs its full form: see bench/failover.md.
 func TestFailover(t *testing.T) {
 	slow.Nightly(t)
 	needFailoverPrograms(t)

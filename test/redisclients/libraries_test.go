@@ -105,15 +105,16 @@ func runLibrary(t *testing.T, dir string, environment []string, line ...string) 
 	return string(output)
 }
 
-// TestLibrariesGuide checks that each snippet of the guide is code that a test runs.
+// TestLibrariesGuide checks that each snippet for a library is code that a test runs.
 func TestLibrariesGuide(t *testing.T) {
 	compact := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
 	var tested string
 	for _, path := range append(must(filepath.Glob("testdata/libraries/*.*")), "golibraries_test.go") {
 		tested += compact(must(os.ReadFile(path)))
 	}
-	guide := must(os.ReadFile("../../docs/guides/redis-libraries.md"))
-	snippets := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllSubmatch(guide, -1)
+	_, section, _ := strings.Cut(string(must(os.ReadFile("../../"+redisGuide))), "\n## Libraries\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	snippets := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllSubmatch([]byte(section), -1)
 	if len(snippets) < 10 {
 		t.Errorf("the guide has only %d snippets", len(snippets))
 	}

@@ -132,7 +132,7 @@ func (m manualCluster) writeDuringStalls(t *testing.T, python string) {
 // names that the manual leaves to the reader.
 func extractPython(t *testing.T) map[string]string {
 	snippetsOf := func(heading string) (snippets []string) {
-		section := readSection(t, "redis-libraries.md", heading)
+		section := readSection(t, heading)
 		for _, match := range pythonBlock.FindAllStringSubmatch(section, -1) {
 			snippets = append(snippets, match[1])
 		}
@@ -166,20 +166,23 @@ var (
 	inlineCode  = regexp.MustCompile("`([^`]+)`")
 )
 
-// readSection returns the text of a guide between a heading and the next.
-func readSection(t *testing.T, guide, heading string) string {
-	page := string(must(os.ReadFile("../../docs/guides/" + guide)))
+// redisGuide is the page whose code these tests run, relative to the repository's root.
+const redisGuide = "docs/guides/redis.md"
+
+// readSection returns the text of the guide between a heading and the next.
+func readSection(t *testing.T, heading string) string {
+	page := string(must(os.ReadFile("../../" + redisGuide)))
 	_, rest, found := strings.Cut(page, "## "+heading+"\n")
 	if !found {
-		t.Fatalf("%s has no heading %q", guide, heading)
+		t.Fatalf("%s has no heading %q", redisGuide, heading)
 	}
 	section, _, _ := strings.Cut(rest, "\n##")
 	return section
 }
 
-// readRow returns the pieces of code in a client's row of a table in redis.md.
+// readRow returns the pieces of code in a client's row of a table in the guide.
 func readRow(t *testing.T, heading, client string) (code []string) {
-	_, rest, _ := strings.Cut(readSection(t, "redis.md", heading), "\n| "+client+" |")
+	_, rest, _ := strings.Cut(readSection(t, heading), "\n| "+client+" |")
 	row, _, _ := strings.Cut(rest, "\n")
 	for _, match := range inlineCode.FindAllStringSubmatch(row, -1) {
 		code = append(code, match[1])
