@@ -172,8 +172,6 @@
 // of service.
 //
 // After a refusal, the client begins no attempt that has too little time left to learn its outcome.
-// If a node is slow or silent, the client may also send the request to the next one.
-// docs/reference/requests.md explains this under "Hedging in the Go client".
 //
 // A call outlives its context in one case. A proxy may keep a blocked write alive after its caller
 // has gone, and the write would take the next item. So if the context of a blocked [Client.Pop] or
@@ -182,6 +180,21 @@
 // succeeds. Otherwise the error is [ErrNotApplied], or [ErrUnknown] if the cluster did not respond.
 // A write with NoKey cannot be fenced, and a [Caller]'s write under your own Key or Seq is fenced
 // only with [CallOptions.Waits].
+//
+// # Hedging
+//
+// Each attempt of a call gets a share of the call's time, such as a third with three endpoints. If
+// an attempt shows no sign of life for its share, the client begins another at the next endpoint.
+// For a read, or a write with an idempotency key or a sequence number, the first attempt stays
+// open, and the first answer counts. The second attempt is called a hedge. So a call that needs up
+// to half of its timeout succeeds, whether the link, the disks or a lookup make it slow.
+//
+// Signs of life delay the hedge, but prevent it only if the transfer will finish in time. A
+// membership change, and an operation that is sent with a [Caller], are never open at two nodes.
+//
+// Hedges have a budget, so that they do not prolong an overload. While the budget is empty, a call
+// leaves a node only if that node does not answer a probe. A renewal or a fence still gets one
+// hedge.
 //
 // # Endpoints and failover
 //

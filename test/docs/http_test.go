@@ -2,8 +2,10 @@ package docs
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,95 +13,166 @@ import (
 	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
-// TestRoutes compares http.md with openapi.json: each route has a section, and the page names all
-// errors that nodes answer with.
+// http.md shows how to use each public route, and leaves the lists of fields, parameters and errors
+// to openapi.json. These tests check that nothing is missing from both.
+
+// unlistedRoutes are only in openapi.json, because no user has a reason to call them.
+var unlistedRoutes = []string{
+	"GET /v1/faults/replies/{key}", "PUT /v1/faults/replies/{key}", // between nodes
+	"GET /v1/browse", "GET /page/{file}", "GET /page/vendor/{file}", // for the dashboard
+	"POST /v1/import", "POST /v1/import/check", // the binary batches of drystone import
+	"DELETE /v1/requests/{session}/{seq}", // always fails
+}
+
+// TestRoutes checks that each public route has a section with an example, and that each of its
+// query parameters is in that section or has a description in openapi.json.
 func TestRoutes(t *testing.T) {
-	text, err := os.ReadFile(root + "/docs/reference/http.md")
-	must(t, err)
 	sections := map[string]string{} // by route, such as GET /v1/kv
 	route := regexp.MustCompile("`([A-Z]+ /[^`]*)`")
-	for _, section := range strings.Split(string(text), "\n### ") {
+	for _, section := range strings.Split(readHTTPPage(t), "\n### ") {
 		heading, _, _ := strings.Cut(section, "\n")
 		for _, found := range route.FindAllStringSubmatch(heading, -1) {
 			sections[found[1]] = section
 		}
 	}
 
-	front := webtest.NewAPI(webtest.New())
-	var api map[string]any
-	must(t, json.Unmarshal(front.OpenAPI(), &api))
-	for path, methods := range api["paths"].(map[string]any) {
-		for method, operation := range methods.(map[string]any) {
-			if method == "parameters" { // of all methods
-				continue
+	api, operations := readOpenAPI(t)
+	for route, operation := range operations {
+		section := sections[route]
+		if slices.Contains(unlistedRoutes, route) {
+			if section != "" {
+				t.Errorf("http.md has a section for %s, which is in unlistedRoutes", route)
 			}
-			route := strings.ToUpper(method) + " " + path
-			if sections[route] == "" {
-				t.Errorf("http.md has no section with the heading ### `%s`", route)
-				continue
+			continue
+		}
+		if !strings.Contains(section, "$ curl ") {
+			t.Errorf("http.md has no section with the heading ### `%s` and an example", route)
+		}
+		for _, object := range objects(api, operation["parameters"]) {
+			name, _ := object["name"].(string)
+			if object["in"] == "query" && object["description"] == nil &&
+				!strings.Contains(section, name) {
+				t.Errorf("neither http.md nor openapi.json explains the parameter %s of %s", name, route)
 			}
-			for _, want := range needed(api, operation.(map[string]any)) {
-				if !strings.Contains(sections[route], want) {
-					t.Errorf("http.md has no %s in the section of %s", want, route)
-				}
-			}
-			delete(sections, route)
 		}
 	}
-	for route := range sections {
-		t.Errorf("http.md has a section for %s, which openapi.json does not have", route)
+	for _, route := range slices.Concat(slices.Collect(maps.Keys(sections)), unlistedRoutes) {
+		if operations[route] == nil {
+			t.Errorf("openapi.json does not have the route %s", route)
+		}
+	}
+}
+
+// TestRouteErrors checks that each error code with an HTTP status is in the responses of a route in
+// openapi.json, or else on the page.
+func TestRouteErrors(t *testing.T) {
+	page := readHTTPPage(t)
+	api, operations := readOpenAPI(t)
+	listed := map[any]bool{}
+	for _, operation := range operations {
+		for _, object := range objects(api, operation["responses"]) {
+			code, _ := object["code"].(map[string]any)
+			listed[code["const"]] = true
+			choices, _ := code["enum"].([]any)
+			for _, choice := range choices {
+				listed[choice] = true
+			}
+		}
 	}
 	for _, e := range storeapi.Application.ErrorTable() {
-		if len(e.Statuses) > 0 && !strings.Contains(string(text), "`"+string(e.Code)+"`") &&
-			!strings.Contains(string(text), "errors.md#"+string(e.Code)) {
-			t.Errorf("http.md does not name the error %s", string(e.Code))
+		code := string(e.Code)
+		if len(e.Statuses) > 0 && !listed[code] && !strings.Contains(page, "`"+code+"`") {
+			t.Errorf("neither http.md nor openapi.json names the error %s", code)
 		}
 	}
 }
 
-// needed is what the section of an operation has: a request, the parameters in the query, and the
-// errors by which it says that something is missing or not as expected.
-func needed(api, operation map[string]any) []string {
-	all := []string{"$ curl "}
-	parameters, _ := operation["parameters"].([]any)
-	for _, p := range parameters {
-		if p := p.(map[string]any); p["in"] == "query" {
-			all = append(all, p["name"].(string))
+// TestRouteFields checks that openapi.json describes the fields and headers that http.md leaves to
+// it.
+func TestRouteFields(t *testing.T) {
+	api, operations := readOpenAPI(t)
+	for route, names := range map[string]string{
+		"POST /v1/stacks/{name}/push":    "at uniques keep_ms group_concurrency duplicate parked",
+		"POST /v1/stacks/{name}/reserve": "lease_ms backoff_ms max_backoff_ms max_deliveries wait_ms",
+		"POST /v1/stacks/{name}/nack":    "delay_ms count dead dead_blocked",
+		"POST /v1/stacks/{name}/cancel":  "free freed removed left",
+		"POST /v1/stacks/{name}/limit":   "concurrency rate per_ms",
+		"GET /v1/stacks/{name}/leases":   "worker running_ms",
+		"GET /v1/stacks/{name}/groups":   "waiting parked job error",
+		"GET /v1/stacks/{name}/dead":     "job failed_at",
+		"GET /v1/stacks/{name}/history":  "at held done failed",
+		"GET /v1/queues":                 "group done failed kept parked throttled_ms",
+		"GET /v1/queue-overview":         "total troubles truncated",
+		"GET /v1/objects/{name}":         "truncated",
+		"GET /v1/export":                 "Drystone-Unique-Names Drystone-Limited-Stacks",
+		"POST /v1/faults":                "id drop type stall_ms fail_sync fire do",
+		"GET /v1/status/members":         "condition problems nodes next",
+		"POST /v1/members":               "name peer added invited_names non_voter",
+
+		"GET /v1/status": "memory_bytes heap_bytes max_heap_bytes disk_free_bytes backup_age_ms " +
+			"tokens_digest Drystone-Role Drystone-Prefix Drystone-Bare-Request",
+	} {
+		described := map[string]bool{}
+		for _, object := range objects(api, operations[route]) {
+			for name, value := range object {
+				if field, ok := value.(map[string]any); ok && field["description"] != nil {
+					described[name] = true
+				}
+			}
+		}
+		for name := range strings.FieldsSeq(names) {
+			if !described[name] {
+				t.Errorf("openapi.json does not describe %s of %s", name, route)
+			}
 		}
 	}
-	for _, status := range []string{"404", "412"} {
-		for _, code := range codes(api, operation["responses"].(map[string]any)[status]) {
-			all = append(all, "errors.md#"+code)
-		}
-	}
-	return all
 }
 
-// codes returns the error codes in a part of openapi.json.
-func codes(api map[string]any, part any) (all []string) {
-	switch part := part.(type) {
-	case []any:
-		for _, p := range part {
-			all = append(all, codes(api, p)...)
-		}
-	case map[string]any:
-		to, _ := part["$ref"].(string)
-		if name, ok := strings.CutPrefix(to, "#/components/responses/"); ok {
-			responses := api["components"].(map[string]any)["responses"].(map[string]any)
-			return codes(api, responses[name])
-		}
-		if code, ok := part["code"].(map[string]any); ok {
-			if one, ok := code["const"].(string); ok {
-				all = append(all, one)
+func readHTTPPage(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile(root + "/docs/reference/http.md")
+	must(t, err)
+	return string(text)
+}
+
+// readOpenAPI returns the store's openapi.json, and its operations by route, such as GET /v1/kv.
+func readOpenAPI(t *testing.T) (api map[string]any, operations map[string]map[string]any) {
+	t.Helper()
+	must(t, json.Unmarshal(webtest.NewAPI(webtest.New()).OpenAPI(), &api))
+	operations = map[string]map[string]any{}
+	for path, methods := range api["paths"].(map[string]any) {
+		for method, operation := range methods.(map[string]any) {
+			if method != "parameters" { // those of all methods
+				operations[strings.ToUpper(method)+" "+path] = operation.(map[string]any)
 			}
-			of, _ := code["enum"].([]any)
-			for _, one := range of {
-				all = append(all, one.(string))
-			}
-		}
-		for _, p := range part {
-			all = append(all, codes(api, p)...)
 		}
 	}
+	return api, operations
+}
+
+// objects returns the JSON objects in a part of openapi.json, and in the components to which that
+// part refers.
+func objects(api map[string]any, part any) (all []map[string]any) {
+	visited := map[string]bool{}
+	var visit func(part any)
+	visit = func(part any) {
+		switch part := part.(type) {
+		case []any:
+			for _, element := range part {
+				visit(element)
+			}
+		case map[string]any:
+			all = append(all, part)
+			for _, value := range part {
+				visit(value)
+			}
+			if ref, ok := part["$ref"].(string); ok && !visited[ref] {
+				visited[ref] = true
+				kind, name, _ := strings.Cut(strings.TrimPrefix(ref, "#/components/"), "/")
+				visit(api["components"].(map[string]any)[kind].(map[string]any)[name])
+			}
+		}
+	}
+	visit(part)
 	return all
 }
