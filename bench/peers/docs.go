@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -16,9 +15,9 @@ import (
 // markers <!-- NAME --> and <!-- /NAME -->, which is called a block.
 const (
 	performancePage = "docs/reference/performance.md"
-	benchPage       = "bench/README.md"
+	resultsPage     = "bench/results.md"
 	readme          = "README.md"
-	picturesDir     = "docs/pictures"
+	picturesDir     = "bench/pictures"
 )
 
 // charts maps each row group that has a chart to the chart's file in picturesDir.
@@ -32,7 +31,6 @@ var charts = map[string]string{
 func writeDocs(root string, paths []string) error {
 	byName := map[string]comparison{}
 	blocks := map[string]string{}
-	benchBlocks := map[string]string{}
 	for _, path := range paths {
 		r, err := readResults(path)
 		if err != nil {
@@ -50,7 +48,7 @@ func writeDocs(root string, paths []string) error {
 			blocks["delays"] = formatDelays(*r)
 		}
 		if m, ok := r.fitModel(); ok {
-			benchBlocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
+			blocks["model"] = formatBlock(m.fitTable(r).markdown(), r.caption(),
 				m.parameterTable().markdown(), m.predictionTable().markdown())
 		}
 	}
@@ -83,19 +81,16 @@ func writeDocs(root string, paths []string) error {
 		if err := os.WriteFile(filepath.Join(root, picturesDir, file), chart, 0o666); err != nil {
 			return err
 		}
-		image := "![Throughput of drystone, as a multiple of each peer's](../pictures/" + file + ")"
+		image := "![Throughput of drystone, as a multiple of each peer's](pictures/" + file + ")"
 		blocks[group] = "\n\n" + image + blocks[group]
 	}
 	if all := slices.Concat(groups["large"], groups["elections"]); all != nil {
 		blocks["large"] = formatBlock(formatRatios(all), formatCaptions(all))
 	}
-	if err := replaceBlocks(filepath.Join(root, performancePage), blocks); err != nil {
+	if err := replaceBlocks(filepath.Join(root, resultsPage), blocks); err != nil {
 		return err
 	}
-	if err := replaceBlocks(filepath.Join(root, benchPage), benchBlocks); err != nil {
-		return err
-	}
-	return writeHeadlines(filepath.Join(root, readme), byName)
+	return writeSummaries(root, byName)
 }
 
 // formatDelays returns the rows about delayed items from a run of `make interference`.
@@ -200,55 +195,4 @@ func wrap(text string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-// headlines are the rows of the README's table.
-var headlines = []struct{ row, title, peer string }{
-	{"drain/100/0ms:2KB", "drain jobs of 2 KB, 100 at once", "River"},
-	{"jobs/river/64", "enqueue and run jobs, 64 producers", "River"},
-	{"jobs/nats/64", "the same, against a replicated queue", "JetStream"},
-	{"jobs/river/1", "enqueue and run jobs, 1 producer", "River"},
-	{"transactions/1", "the same, enqueued in SQL transactions", "River"},
-	{"client/64", "writes with both Go clients, 64 callers", "etcd"},
-	// Use the low rate. At higher rates etcd is short of CPU, because all nodes share this machine's
-	// cores, and the ratio would flatter drystone.
-	{"zones/put/all/300", "median write latency, three simulated zones", "etcd"},
-	{"log/256", "writes in process, 256 callers", ""}, // the peer is the fastest library
-}
-
-// syncTime matches the README's sentence that states how long a disk sync took.
-var syncTime = regexp.MustCompile(`(A sync took )[\d.,]+( ms)`)
-
-// writeHeadlines updates the README's table, and its sentence about the time of a sync. A headline
-// without a result keeps its existing line, which is found by its title. The time of a sync comes
-// from the run that measured the first headline.
-func writeHeadlines(path string, byName map[string]comparison) error {
-	page, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	t := table{{"", "drystone", "peer", "ratio (above 1 is better)"}}
-	for _, h := range headlines {
-		line := regexp.MustCompile(`(?m)^\| (` + regexp.QuoteMeta(h.title) + ` \| .*) \|$`)
-		if c, found := byName[h.row]; found {
-			speedup := c.ratio
-			if c.metric.lowerIsBetter {
-				speedup = speedup.inverse()
-			}
-			t = append(t, []string{
-				h.title, roughly(c.value) + c.metric.unit,
-				cmp.Or(h.peer, c.peer()) + ": " + roughly(c.theirs) + c.metric.unit,
-				speedup.String(),
-			})
-		} else if old := line.FindSubmatch(page); old != nil {
-			t = append(t, strings.Split(string(old[1]), " | "))
-		}
-	}
-	if c, found := byName[headlines[0].row]; found {
-		page = syncTime.ReplaceAll(page, []byte("${1}"+roughly(c.run.Machine.SyncMs)+"${2}"))
-		if err := os.WriteFile(path, page, 0o666); err != nil {
-			return err
-		}
-	}
-	return replaceBlocks(path, map[string]string{"figures": formatBlock(t.markdown())})
 }

@@ -209,7 +209,7 @@ func TestDocs(t *testing.T) {
 		return string(text)
 	}
 	must(os.MkdirAll(filepath.Join(root, picturesDir), 0o777))
-	for _, name := range []string{performancePage, benchPage, readme} {
+	for _, name := range []string{performancePage, resultsPage, readme} {
 		must(os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o777))
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		must(err)
@@ -219,7 +219,7 @@ func TestDocs(t *testing.T) {
 	r.Samples["drystone-zones put/all/300"][0].P50 = 0.25
 	must(r.save(saved))
 	must(writeDocs(root, []string{saved}))
-	page := read(performancePage)
+	page := read(resultsPage)
 	for _, c := range r.comparisons() {
 		cells := strings.Join(c.cells()[2:], " | ")
 		if c.isInZones() {
@@ -234,9 +234,20 @@ func TestDocs(t *testing.T) {
 			t.Errorf("the page lacks the row %s", c.name)
 		}
 	}
-	if !strings.Contains(read(benchPage), "(10 + 1 × followers) µs") ||
-		!strings.Contains(read(readme), "| 100,000/s | dragonboat: 50,000/s | 2.00 |") {
-		t.Errorf("the model or the headline is missing:\n%s", page)
+	if !strings.Contains(page, "(10 + 1 × followers) µs") {
+		t.Errorf("the model is missing:\n%s", page)
+	}
+	summary, headlines := read(performancePage), read(readme)
+	for _, want := range []string{
+		"| 100,000/s | dragonboat: 50,000/s | 2.00 |", "| 0.25 ms | etcd: 1 ms | 4.00 |",
+		"a durable write takes 0.1 ms",
+	} {
+		if !strings.Contains(strings.ReplaceAll(summary, "\n", " "), want) {
+			t.Errorf("the performance page lacks %q", want)
+		}
+	}
+	if !strings.Contains(headlines, "| 100,000/s | River: 50,000/s | 2.00 |") {
+		t.Errorf("the README lacks its headlines:\n%s", headlines)
 	}
 	if !strings.Contains(page, "| p99 of a wait behind 100,000 jobs | 2 ms |") {
 		t.Error("the p99 of a wait is shown as a second baseline of its median")
@@ -246,7 +257,7 @@ func TestDocs(t *testing.T) {
 	}
 
 	must(writeDocs(root, []string{saved}))
-	if read(performancePage) != page {
+	if read(resultsPage) != page || read(performancePage) != summary {
 		t.Error("generating the page again changes it")
 	}
 
@@ -266,13 +277,8 @@ func TestDocs(t *testing.T) {
 	must(separate.save(saved))
 	must(writeDocs(root, []string{saved}))
 	for name, wanted := range map[string][]string{
-		performancePage: {
+		resultsPage: {
 			"| etcd | 1 ms | 1.00 |", "| etcd put/64 |", "| 7.00 |", "| 9.00 |", "| 51 ms |  |",
-		},
-		readme: {
-			"\n| enqueue and run jobs, 1 producer | 100,000/s | River: 50,000/s | 2.00 |\n",
-			"| 0.25 ms | etcd: 1 ms | 4.00 |", "| 9,000/s | dragonboat: 1,000/s | 9.00 |",
-			"| 7,000/s | JetStream: 1,000/s | 7.00 |", "A sync took 0.1 ms",
 		},
 		filepath.Join(picturesDir, charts[peersGroup]):     {"2.0 × etcd"},
 		filepath.Join(picturesDir, charts[librariesGroup]): {"9.0 × dragonboat"},
@@ -283,8 +289,11 @@ func TestDocs(t *testing.T) {
 			}
 		}
 	}
-	if strings.Contains(read(performancePage), "@0.9") {
-		t.Error("the performance page compares with an earlier release")
+	if read(performancePage) != summary || read(readme) != headlines {
+		t.Error("a run with only some rows changes a summary")
+	}
+	if strings.Contains(read(resultsPage), "@0.9") {
+		t.Error("the results compare with an earlier release")
 	}
 	r.Scale = 0.1
 	must(r.save(saved))

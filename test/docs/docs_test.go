@@ -31,7 +31,7 @@ const root = "../.."
 func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{"docs/reference/http.md", "docs/operate/lost-nodes.md",
-		"docs/operate/backup.md", "docs/operate/tokens.md", "docs/reference/export.md",
+		"docs/operate/backup.md", "docs/operate/security.md", "docs/reference/export.md",
 		"docs/guides/configuration.md"} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
@@ -47,9 +47,9 @@ func TestPagesOnOneCluster(t *testing.T) {
 	slow.Needs(t, "redis-cli")
 	t.Parallel()
 	followPages(t, "README.md", "docs/start/tutorial.md", "docs/guides/once.md",
-		"docs/operate/tokens.md", "docs/operate/backup.md", "docs/guides/queue.md",
+		"docs/operate/security.md", "docs/operate/backup.md", "docs/guides/queue.md",
 		"docs/start/client.md", "docs/guides/pipelines.md", "docs/guides/redis.md",
-		"docs/guides/faults.md", "docs/guides/lock.md")
+		"docs/start/page.md", "docs/guides/lock.md")
 }
 
 // TestPagesOfAService follows the pages that build one service, step by step.
