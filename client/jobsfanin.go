@@ -16,7 +16,7 @@ import (
 )
 
 // A fan-in is a pending job, which waits outside its stack until all its parts have arrived. The
-// clients of all languages store it alike (docs/reference/data-model.md#pipelines):
+// clients of all languages store it alike (docs/reference/semantics.md#pipelines):
 //
 //	STACK.when/NAME          the head, a fanIn in JSON; it lasts for twice Keep
 //	STACK.when/NAME/ID       the counter of missing parts; it lasts for Keep

@@ -8,7 +8,7 @@ import (
 )
 
 // The history of a job is a key with a Run in JSON for each recorded delivery
-// (docs/reference/data-model.md#pipelines):
+// (docs/reference/semantics.md#pipelines):
 //
 //	STACK.runs/NAME@done   the last success
 //	STACK.runs/NAME@LEASE  a failure; after maxRecordedFailures deliveries, LEASE is 0

@@ -196,11 +196,11 @@ groups:
           runbook_url: docs/reference/monitoring.md#drystonededuplicationtablefilling
         #> The cluster stores the reply to each write that has an idempotency key, and these replies
         #> are piling up faster than they expire. Once
-        #> [the table](docs/reference/requests.md#table-size) is full, writes with new keys are
+        #> [the table](docs/reference/semantics.md#table-size) is full, writes with new keys are
         #> rejected. First look for a worker that gives each `reserve` a new key:
-        #> [it should use a slot](docs/guides/queue.md#a-worker-in-another-language). Otherwise use
+        #> [it should use a slot](docs/reference/http.md#a-worker-over-http). Otherwise use
         #> `drystone settings set` to shorten `request-retention` or raise `max-requests-bytes`.
-        #> Clients can also use [sessions](docs/reference/requests.md#sessions) instead of
+        #> Clients can also use [sessions](docs/reference/semantics.md#sessions) instead of
         #> idempotency keys.
         #>
         #> Only writes drop expired replies, so on an idle cluster the alert lasts until writes
@@ -268,7 +268,7 @@ groups:
           runbook_url: docs/reference/monitoring.md#drystonecertificateexpiring
         #> A certificate expires soon, and the label `use` shows which one. You can replace any
         #> certificate without a restart. If the label is `ca`,
-        #> [rotate the CA](docs/operate/tls.md#rotate-the-ca).
+        #> [rotate the CA](docs/operate/security.md#rotate-the-ca).
         #>
         #> If the label is `http` or `peer` and you use `--certs`, the node has failed to renew its
         #> certificate, and the warning in its status explains why. With your own PKI, replace the
@@ -284,7 +284,7 @@ groups:
           summary: "{{ $labels.instance }} still serves requests without TLS or a token"
           runbook_url: docs/reference/monitoring.md#drystoneplainrequests
         #> A client still connects without TLS or without a token.
-        #> [Move that client](docs/operate/tls.md#move-a-running-cluster-to-tls) before you remove
+        #> [Move that client](docs/operate/security.md#move-a-running-cluster-to-tls) before you remove
         #> `--allow-plain`.
 
       - alert: DrystoneLimitRefusals

@@ -97,7 +97,7 @@ func initCerts(g *cli.Globals, c *cobra.Command, dir string) (err error) {
 			"To secure a cluster, copy %s to each machine, and start every node with --certs %s.\n"+
 			"Clients need --ca %s and a token in --token or %s.\n"+
 			"To rotate the CA of a cluster that has one, follow the steps in "+
-			"drystone's docs/operate/tls.md instead.\n",
+			"drystone's docs/operate/security.md instead.\n",
 			words.ShellPath(dir), words.ShellPath(dir), words.ShellPath(ca), g.App.Env("token"))
 	}
 	return nil

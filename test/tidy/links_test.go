@@ -22,7 +22,9 @@ var (
 	// pathSpan matches a code span that begins with a path of two or more elements, or a Go file.
 	// A path that begins with ./ is in the reader's working directory, and does not match.
 	pathSpan = regexp.MustCompile("^`((?:\\.?\\w[\\w.-]*/)+[\\w.*-]*|[\\w-]+\\.go)[`:]")
-	testName = regexp.MustCompile(`\b(?:Test|Benchmark|Fuzz)[A-Z]\w*`)
+	// pageAddress matches a page of the manual, with any anchor, as a message or a comment names it.
+	pageAddress = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	testName    = regexp.MustCompile(`\b(?:Test|Benchmark|Fuzz)[A-Z]\w*`)
 )
 
 // TestDocsLinks checks that every relative link leads to a file, and its anchor to a heading.
@@ -53,6 +55,45 @@ func TestDocsLinks(t *testing.T) {
 	}
 }
 
+// TestDocsLinksInCode checks the pages and sections that messages, help texts, alerts and comments
+// name.
+func TestDocsLinksInCode(t *testing.T) {
+	var files []string
+	for _, s := range sources(t) {
+		if !s.test {
+			files = append(files, filepath.Join(root, s.path))
+		}
+	}
+	for _, pattern := range []string{
+		"Makefile", "deploy/*.*", "deploy/chart/*.*", "deploy/chart/templates/*",
+		"clients/node/src/*.ts", "clients/node/src/*/*.ts", "clients/python/src/*/*.py",
+		"internal/protocol/web/page/files/*.*",
+	} {
+		found, _ := filepath.Glob(filepath.Join(root, pattern))
+		if len(found) == 0 {
+			t.Errorf("no file matches %s", pattern)
+		}
+		files = append(files, found...)
+	}
+	checked := 0
+	for _, file := range files {
+		for i, line := range readLines(t, file) {
+			for _, m := range pageAddress.FindAllStringSubmatch(line, -1) {
+				checked++
+				page, anchor := filepath.Join(root, m[1]), m[2]
+				if _, err := os.Stat(page); err != nil {
+					t.Errorf("%s:%d names %s, which does not exist", file, i+1, m[0])
+				} else if anchor != "" && !slices.Contains(anchors(t, page), anchor) {
+					t.Errorf("%s:%d names %s, but there is no such heading", file, i+1, m[0])
+				}
+			}
+		}
+	}
+	if checked < 50 {
+		t.Errorf("only %d links in the code: the pattern no longer matches", checked)
+	}
+}
+
 // TestDocsPaths checks the paths in code spans. A Go file must be a suffix of some file's path.
 // Any other path is checked if it begins in the root or in internal/, unlike a route or a module.
 func TestDocsPaths(t *testing.T) {
@@ -76,7 +117,8 @@ func TestDocsPaths(t *testing.T) {
 				path := m[1]
 				// The trailing /* matches only a directory, and not the binary that `make build` leaves.
 				first, _, _ := strings.Cut(path, "/")
-				if first == "dist" { // build output, of which a tree may have any part
+				// A tree may have any part of the build output.
+				if first == "dist" || strings.HasPrefix(path, "bench/out") {
 					continue
 				}
 				if path != first {

@@ -1,6 +1,6 @@
 /**
  * A fan-in is a pending job, which waits outside its stack until all its parts have arrived. The
- * clients of all languages store it alike: see docs/reference/data-model.md#pipelines.
+ * clients of all languages store it alike: see docs/reference/semantics.md#pipelines.
  */
 import { createHash, randomBytes } from "node:crypto";
 

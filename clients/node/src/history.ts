@@ -1,4 +1,4 @@
-/** Reads what has happened to a named job: see docs/reference/data-model.md#pipelines. */
+/** Reads what has happened to a named job: see docs/reference/semantics.md#pipelines. */
 import type { Call } from "./calls.ts";
 import {
   counterKey,

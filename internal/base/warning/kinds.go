@@ -18,7 +18,7 @@ var (
 		"The [texts of `SCRIPT LOAD`](scripts.md#stored-texts) have exceeded their "+
 			"bound since the last `SCRIPT FLUSH`")
 	DeduplicationFilling = declare("deduplication_table_filling", urgent,
-		"The [deduplication table](requests.md#table-size) is more than half full")
+		"The [deduplication table](semantics.md#table-size) is more than half full")
 	DeduplicationFull = declare("deduplication_table_full", urgent,
 		"That table is full, and writes with a new idempotency key are refused")
 	LimitRefusals = declare("limit_refusals", advisory,
@@ -88,7 +88,7 @@ var (
 var (
 	ClockSkew = declare("clock_skew", advisory,
 		"A member's wall clock is more than 2 s from "+
-			"[the cluster's](data-model.md#the-wall-clock). Check NTP")
+			"[the cluster's](semantics.md#the-wall-clock). Check NTP")
 )
 
 // Warnings about backups.
@@ -112,7 +112,7 @@ var (
 var (
 	AllowPlain = declare("allow_plain", advisory,
 		"The node runs with `--allow-plain`. "+
-			"[Finish the move](../operate/tls.md#move-a-running-cluster-to-tls)")
+			"[Finish the move](../operate/security.md#move-a-running-cluster-to-tls)")
 	TokensFileInvalid = declare("tokens_file_invalid", urgent,
 		"The changed tokens file is unreadable or invalid. It adds no token until you fix it")
 	NoTokens = declare("no_tokens", advisory,
@@ -122,11 +122,11 @@ var (
 	CertificateNotReplaced = declare("certificate_not_replaced", urgent,
 		"Peers or clients would refuse a changed certificate or CA, so the former stays in force")
 	CertificateSuspect = declare("certificate_suspect", advisory,
-		"Clients [may refuse](../operate/tls.md#renewals) the HTTP certificate in use, for its "+
+		"Clients [may refuse](../operate/security.md#renewals) the HTTP certificate in use, for its "+
 			"names or its chain")
 	CertificateExpiring = declare("certificate_expiring", advisory,
 		"A certificate, a CA of its chain, or "+
-			"[a client CA](../operate/tls.md#expiry-of-a-client-ca) is in the last tenth of its life")
+			"[a client CA](../operate/security.md#your-own-pki) is in the last tenth of its life")
 	CertificateUnusable = declare("certificate_unusable", urgent,
 		"Peers or clients refuse a certificate in use, so new connections fail")
 	PeerRefusesCertificate = declare("peer_refuses_certificate", urgent,

@@ -13,7 +13,7 @@
 // clients, sessions, keys, waiting, blocking, settle and oracle, truth (the reference model), check
 // and configurations, live, trials, slowapply, slowlink, narrow and leaving.
 //
-// docs/internals/verification.md explains how to run it, and README.md how to read a trace.
+// internal/proof/README.md explains how to run it, and README.md how to read a trace.
 // plan.go lists the faults.
 //
 // # Terms

@@ -1,4 +1,4 @@
-/** Turns the results of jobs into transactions: see docs/reference/data-model.md#pipelines. */
+/** Turns the results of jobs into transactions: see docs/reference/semantics.md#pipelines. */
 import { workerName } from "../cluster.ts";
 import { counterKey, endSteps, type FanIn, headKey, markerKey } from "../fanin.ts";
 import { runsPrefix } from "../history.ts";
