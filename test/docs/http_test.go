@@ -24,6 +24,9 @@ var unlistedRoutes = []string{
 	"DELETE /v1/requests/{session}/{seq}", // always fails
 }
 
+// backupAlias is another path for GET /v1/backup, so it has no example of its own.
+const backupAlias = "GET /v1/drystone.backup"
+
 // TestRoutes checks that each public route has a section with an example, and that each of its
 // query parameters is in that section or has a description in openapi.json.
 func TestRoutes(t *testing.T) {
@@ -45,7 +48,7 @@ func TestRoutes(t *testing.T) {
 			}
 			continue
 		}
-		if !strings.Contains(section, "$ curl ") {
+		if section == "" || route != backupAlias && !hasExample(t, section, route) {
 			t.Errorf("http.md has no section with the heading ### `%s` and an example", route)
 		}
 		for _, object := range objects(api, operation["parameters"]) {
@@ -61,6 +64,34 @@ func TestRoutes(t *testing.T) {
 			t.Errorf("openapi.json does not have the route %s", route)
 		}
 	}
+}
+
+var (
+	pathParameter = regexp.MustCompile(`\{\w+\}`)
+	curlMethod    = regexp.MustCompile(` -X (\w+)`)
+)
+
+// hasExample reports whether a section has a curl command with the method and the path of a route.
+// Several routes can share a section.
+func hasExample(t *testing.T, section, route string) bool {
+	t.Helper()
+	method, path, _ := strings.Cut(route, " ")
+	pattern := pathParameter.ReplaceAllLiteralString(path, `[^/\s]+`)
+	address := regexp.MustCompile(`localhost:12380` + pattern + `['?\s]`)
+	return slices.ContainsFunc(readSteps(t, section), func(s step) bool {
+		return address.MatchString(s.typed) && methodOfCurl(s.typed) == method
+	})
+}
+
+// methodOfCurl returns the HTTP method that a curl command sends.
+func methodOfCurl(command string) string {
+	if found := curlMethod.FindStringSubmatch(command); found != nil {
+		return found[1]
+	}
+	if strings.Contains(command, " -d ") || strings.Contains(command, " --json ") {
+		return "POST"
+	}
+	return "GET"
 }
 
 // TestRouteErrors checks that each error code with an HTTP status is in the responses of a route in
@@ -94,7 +125,7 @@ func TestRouteFields(t *testing.T) {
 	for route, names := range map[string]string{
 		"POST /v1/stacks/{name}/push":    "at uniques keep_ms group_concurrency duplicate parked",
 		"POST /v1/stacks/{name}/reserve": "lease_ms backoff_ms max_backoff_ms max_deliveries wait_ms",
-		"POST /v1/stacks/{name}/nack":    "delay_ms count dead dead_blocked",
+		"POST /v1/stacks/{name}/nack":    "delay_ms error count dead dead_blocked",
 		"POST /v1/stacks/{name}/cancel":  "free freed removed left",
 		"POST /v1/stacks/{name}/limit":   "concurrency rate per_ms",
 		"GET /v1/stacks/{name}/leases":   "worker running_ms",
@@ -112,8 +143,11 @@ func TestRouteFields(t *testing.T) {
 		"GET /v1/status": "memory_bytes heap_bytes max_heap_bytes disk_free_bytes backup_age_ms " +
 			"tokens_digest Drystone-Role Drystone-Prefix Drystone-Bare-Request",
 	} {
+		// Leave out the error responses, because a problem also has the fields type and next.
+		operation := operations[route]
+		success := operation["responses"].(map[string]any)["200"]
 		described := map[string]bool{}
-		for _, object := range objects(api, operations[route]) {
+		for _, object := range objects(api, []any{operation["requestBody"], success}) {
 			for name, value := range object {
 				if field, ok := value.(map[string]any); ok && field["description"] != nil {
 					described[name] = true
