@@ -67,6 +67,7 @@ func failoverClient(t *testing.T, nodes []string, token string,
 	tlsConfig *tls.Config) *redis.Client {
 	client := redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName: "drystone", SentinelAddrs: nodes, Password: token, TLSConfig: tlsConfig,
+		ReadTimeout: 30 * time.Second,
 	})
 	t.Cleanup(func() { client.Close() })
 	return client

@@ -15,7 +15,7 @@ import redis.clients.jedis.exceptions.JedisException;
 
 public class JedisWriter {
   public static void main(String[] addresses) throws Exception {
-    var master = DefaultJedisClientConfig.builder().socketTimeoutMillis(5000);
+    var master = DefaultJedisClientConfig.builder().socketTimeoutMillis(30000);
     var sentinel = DefaultJedisClientConfig.builder();
     if (!System.getenv("REDIS_CA").isEmpty()) {
       trust(System.getenv("REDIS_CA"));

@@ -16,6 +16,8 @@ print("redis-py", redis.__version__, "RQ", rq.VERSION, "Celery", celery.__versio
 
 assert manual_tables.direct.incr("tables") == 1
 assert manual_tables.failover.incr("tables") == 2
+for client in manual_tables.direct, manual_tables.failover:
+    assert client.connection_pool.connection_kwargs["socket_timeout"] > 20  # --resp-wait
 
 assert manual_lock.held == [True] and not manual_lock.lock.locked()
 
