@@ -160,7 +160,8 @@ func (l *Log) start(
 	batch := application.Batch
 	batch.FreesIf = func(list []byte) bool { return api.AllInList(list, l.isFreeing) }
 	l.node, err = start("log", o, newMachine, gateway.Application{
-		Operations: []*op.Description{&propose, &batch, &application.Sync},
+		Operations:     []*op.Description{&propose, &batch, &application.Sync},
+		HasRawCommands: true,
 	}, adjust...)
 	if err == nil {
 		l.node.loop = l.loop
@@ -194,6 +195,9 @@ func (l *Log) isFreeing(command []byte) bool {
 
 // Node returns the log's node, for example to wait until it stops, or to serve its status and
 // membership routes.
+//
+// Its HTTP routes include POST /v1/propose and /v1/batch, which take commands in base64 and bypass
+// the program's own handlers. They need the role write; see [Node.ServeHTTP].
 func (l *Log) Node() *Node {
 	l.mustHaveNode()
 	return l.node

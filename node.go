@@ -94,7 +94,7 @@ func (n *Node) With(o client.CallOptions) Caller { return n.calls.With(o) }
 // Without --tokens or --insecure-bind in Options.Flags, a request gets only the role write if it
 // arrives at an address other than loopback, or has the header Forwarded, X-Forwarded-For or
 // X-Real-IP. It can then call every operation, but cannot take a backup or change the members or
-// the settings.
+// the settings. At the node of a [Log], it gets only the role read, and so cannot propose commands.
 func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.server.Handler().ServeHTTP(w, r)
 }

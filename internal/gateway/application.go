@@ -20,6 +20,11 @@ type Application struct {
 	// one that puts upgrades on hold. They work like Operations, but get no generated subcommand.
 	Settings []*operation.Description
 
+	// HasRawCommands is true for a drystone.Log, whose operations pass any bytes to the program's loop.
+	// They bypass the program's own authentication and validation, and a command at which the loop
+	// fails stops every node.
+	HasRawCommands bool
+
 	// CountsMemory is true if the reported size of the data (data_bytes) approximates the memory that
 	// the data occupies, as it does in the store.
 	CountsMemory bool

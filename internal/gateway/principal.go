@@ -18,16 +18,26 @@ type Principal struct {
 	Role   operation.Role
 	Prefix string // the caller may only use object names that start with this prefix
 
-	valid context.Context // cancelled when the token is revoked; nil without a token
+	valid    context.Context // cancelled when the token is revoked; nil without a token
+	isRemote bool            // see Gateway.RemotePrincipal
 }
 
 // Trusted is the principal that may call every operation. It stands for a caller in the same
 // process, and for any caller of a node that does not require tokens.
 var Trusted = Principal{Role: operation.Admin}
 
-// Remote is the principal of a caller without a token that reaches a node from another machine,
-// through the HTTP server of the program that has mounted the node.
-var Remote = Principal{Role: operation.Writer}
+// RemotePrincipal returns the principal of a caller without a token that reaches the node from
+// another machine, through the HTTP server of the program that has mounted the node. It may call the
+// application's operations, but may not submit raw commands.
+func (g *Gateway) RemotePrincipal() Principal {
+	if g.Application().HasRawCommands {
+		return Principal{Role: operation.Reader, isRemote: true}
+	}
+	return Principal{Role: operation.Writer, isRemote: true}
+}
+
+// IsRemote reports whether the principal comes from Gateway.RemotePrincipal.
+func (p *Principal) IsRemote() bool { return p.isRemote }
 
 // Principal returns the call's caller.
 func (c *Call) Principal() Principal { return c.caller.Principal }
@@ -108,7 +118,7 @@ func (p *Principal) CheckRole(needs operation.Role) *Error {
 		return NewError(CodeUnauthenticated, "")
 	case p.Revoked():
 		return revoked()
-	case !p.Role.Includes(needs) && *p == Remote:
+	case !p.Role.Includes(needs) && p.isRemote:
 		return Errorf(api.CodeForbidden, "The request needs the role %s. Without a token, a request "+
 			"to a mounted node has the role %s, unless it arrives at a loopback address and not through "+
 			"a proxy. To allow more, start the node with --tokens, or with --insecure-bind if you trust "+

@@ -42,8 +42,8 @@ type Config struct {
 	AllowPlain bool
 	// HasTokens makes PlainRequests count the requests that are served without a known token.
 	HasTokens bool
-	// RestrictRemote replaces the principal gateway.Trusted with gateway.Remote for a request that
-	// another HTTP server has received from another machine, or through a proxy.
+	// RestrictRemote replaces the principal gateway.Trusted with Gateway.RemotePrincipal for a request
+	// that another HTTP server has received from another machine, or through a proxy.
 	RestrictRemote bool
 	// AnyPeerAddress accepts any string as the peer address of a new member, not only host:port.
 	AnyPeerAddress bool

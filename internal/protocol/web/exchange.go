@@ -62,7 +62,7 @@ func (x *Exchange) caller() gateway.Caller {
 		// The addresses of the node's own ports were checked at its start. Only they have a conn.
 		if x.conn == nil && x.api.config.RestrictRemote && c.Principal == gateway.Trusted &&
 			isRemote(x.r) {
-			c.Principal = gateway.Remote
+			c.Principal = x.api.gateway.RemotePrincipal()
 		}
 	}
 	// A node has no token of its own, but needs the others' status to advise on its recovery.
