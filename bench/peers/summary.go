@@ -2,7 +2,9 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 )
@@ -73,12 +75,13 @@ var summaries = []summary{{
 	},
 }}
 
-// writeSummaries updates each summary below root for whose headlines byName has all results. So a
-// run of a few rows leaves no page with the figures of different runs.
+// writeSummaries updates the summaries below root. It leaves a page unchanged if byName lacks one of
+// its rows, so that no page has the figures of different runs.
 func writeSummaries(root string, byName map[string]comparison) error {
 	for _, s := range summaries {
-		blocks, isComplete := s.formatBlocks(byName)
-		if !isComplete {
+		blocks, err := s.formatBlocks(byName)
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "%s stays unchanged: %v\n", s.path, err)
 			continue
 		}
 		if err := replaceBlocks(filepath.Join(root, s.path), blocks); err != nil {
@@ -88,15 +91,15 @@ func writeSummaries(root string, byName map[string]comparison) error {
 	return nil
 }
 
-func (s summary) formatBlocks(byName map[string]comparison) (blocks map[string]string, ok bool) {
-	blocks = map[string]string{}
+func (s summary) formatBlocks(byName map[string]comparison) (map[string]string, error) {
+	blocks := map[string]string{}
 	var all []comparison
 	for _, name := range slices.Sorted(maps.Keys(s.tables)) {
 		t := table{{"", "drystone", "peer", "ratio (above 1 is better)"}}
 		for _, h := range s.tables[name] {
 			c, found := byName[h.row]
 			if !found {
-				return nil, false
+				return nil, fmt.Errorf("the runs lack the row %s", h.row)
 			}
 			t = append(t, h.cells(c))
 			all = append(all, c)
@@ -106,7 +109,7 @@ func (s summary) formatBlocks(byName map[string]comparison) (blocks map[string]s
 	if s.hasCaption {
 		blocks["run"] = formatBlock(formatCaptions(all))
 	}
-	return blocks, true
+	return blocks, nil
 }
 
 func (h headline) cells(c comparison) []string {
