@@ -15,11 +15,11 @@ type Principal struct {
 	// Name is the name of the caller's token, or "" if the caller has not presented a known token. It
 	// is the scope of the caller's idempotency keys, sessions and request IDs.
 	Name   string
-	Role   operation.Role
 	Prefix string // the caller may only use object names that start with this prefix
+	Role   operation.Role
 
-	valid    context.Context // cancelled when the token is revoked; nil without a token
 	isRemote bool            // see Gateway.RemotePrincipal
+	valid    context.Context // cancelled when the token is revoked; nil without a token
 }
 
 // Trusted is the principal that may call every operation. It stands for a caller in the same
