@@ -15,6 +15,7 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/store/execution"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 	"github.com/drystone-store/drystone/internal/testkit/slow"
 	"github.com/drystone-store/drystone/test/e2e"
@@ -101,6 +102,7 @@ func TestLargestOfTheSettings(t *testing.T) {
 		c.crowdOverRESP(r.name, sent)
 	}
 	c.crowdOverRESP("all at once", all...)
+	c.expireStoredReplies()
 
 	// Large entries make a snapshot due, and the scripts behind them run while it is saved.
 	last := e2e.NodeStatus(t, c.Node(1)).SnapshotIndex
@@ -120,6 +122,21 @@ func TestLargestOfTheSettings(t *testing.T) {
 	if c.alive("after the restart"); len(digits) != 2 || digits[0] == "" || digits[0] != digits[1] {
 		t.Errorf("the first and the last digit are %q", digits)
 	}
+}
+
+// expireStoredReplies shortens the retention, as the manual advises for a full deduplication table.
+// On a slow machine, some of a crowd's writes end with an unknown outcome, so their large replies
+// stay in that table. Together with data at the quota they fill the heap, and writes are refused.
+func (c limited) expireStoredReplies() {
+	c.t.Logf("the stored replies take %d MiB", e2e.NodeStatus(c.t, c.Node(1)).RequestsBytes>>20)
+	poll.Succeeds(c.t, "a shorter retention", func() error {
+		out, status := e2e.RunCommand(c.t, "--endpoints", c.Node(1).URL(),
+			"settings", "set", "request-retention", "10s")
+		if status != 0 {
+			return fmt.Errorf("exit %d: %s", status, out)
+		}
+		return nil
+	})
 }
 
 // answerOf is lastReply at node 1, and retries if the connection is closed.
