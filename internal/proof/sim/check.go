@@ -56,6 +56,10 @@ type checker struct {
 	roles       map[raft.NodeID]role
 	wasVacant   map[uint64]bool  // in some log
 	replaces    map[uint64]int64 // when a number was to get another directory
+
+	// askedAsNonVoter is kept by incarnation, because the starts of a directory can differ in their
+	// flags, and the admission of an earlier start can commit after a later one has begun.
+	askedAsNonVoter map[string]bool
 }
 
 type committed struct {
@@ -124,6 +128,7 @@ func newChecker(w *world) checker {
 		roles: map[raft.NodeID]role{}, wasVacant: map[uint64]bool{},
 		admitted: map[string]int64{}, replaces: map[uint64]int64{}, readRounds: map[readRound]bool{},
 		acknowledged: map[candidacy]raft.Index{}, invited: map[candidacy]bool{},
+		askedAsNonVoter: map[string]bool{},
 	}
 }
 

@@ -143,6 +143,7 @@ func (c *checker) announces(h *server) {
 	r.origin().starts++
 	if c.directories[id.Incarnation] == nil {
 		c.directories[id.Incarnation] = r
+		c.askedAsNonVoter[id.Incarnation] = r.nonVoter
 	}
 }
 
@@ -152,9 +153,7 @@ func (c *checker) announces(h *server) {
 func (c *checker) retire(r *record, member string) {
 	for _, earlier := range r.announced {
 		if earlier != member && c.directories[earlier] == r {
-			c.directories[earlier] = &record{
-				node: r.node, incarnation: earlier, nonVoter: r.nonVoter, image: r.origin(),
-			}
+			c.directories[earlier] = &record{node: r.node, incarnation: earlier, image: r.origin()}
 		}
 	}
 	r.announced = nil

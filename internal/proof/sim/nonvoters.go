@@ -55,9 +55,10 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 	w := c.world
 	for _, id := range now.All() {
 		r := c.roles[id]
+		held, _ := now.Roster.Holder(uint64(id))
 		if !members.IsMember(was.Members, uint64(id)) {
 			w.reachIf(r.nonVoter, markNonVoterReplaced)
-			r.nonVoter = r.nonVoter || c.directory(now, id).nonVoter && !r.promoted
+			r.nonVoter = r.nonVoter || c.askedAsNonVoter[held.Incarnation] && !r.promoted
 			if r.nonVoter {
 				w.reach(markNonVoter)
 				w.challengeRole(id)
@@ -72,7 +73,7 @@ func (c *checker) checkRoles(was, now *configuration, at raft.Index) {
 			w.challengeRole(id)
 		}
 		c.roles[id] = r
-		if held, _ := now.Roster.Holder(uint64(id)); held.NonVoter != r.nonVoter {
+		if held.NonVoter != r.nonVoter {
 			w.fail(nonVoters, "entry %d has n%d as a non-voter: %t, but it should be %t", at, id,
 				held.NonVoter, r.nonVoter)
 		}

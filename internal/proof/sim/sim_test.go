@@ -165,6 +165,10 @@ func TestReport(t *testing.T) {
 // network delivers its messages again after the new directory has joined.
 func TestReplaceAtALaggingNode(t *testing.T) { seedsOK(t, Options{Engine: etcdEngine}, 238, 1) }
 
+// In this run, a joiner is upgraded and gets --non-voter before the admission of one of its earlier
+// starts commits. That admission is rightly not one of a non-voter.
+func TestFlagAfterAdmission(t *testing.T) { seedsOK(t, Options{Engine: etcdEngine}, 426, 1) }
+
 // onStore returns complete options for a run of the store.
 func (o Options) onStore() Options {
 	o.Store = storeload.New
