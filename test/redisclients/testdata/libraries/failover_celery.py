@@ -1,8 +1,10 @@
 import gc
 import sys
 
-from celery_job import app
-from failover_jobs import produce, run
+from celery_job import app, sentinels
+from failover_jobs import SENTINEL_USER, produce, run
+
+sentinels["username"] = SENTINEL_USER
 
 # By default, a task that a worker has recorded and not finished returns only after an hour.
 app.conf.broker_transport_options.update(visibility_timeout=60, unacked_mutex_expire=30)

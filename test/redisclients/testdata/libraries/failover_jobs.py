@@ -4,6 +4,10 @@ import random
 import sys
 import time
 
+# The guide's snippets send the token to the sentinels too. Those of Redis have no password in this
+# test, and accept one only together with a user's name.
+SENTINEL_USER = "default"
+
 
 def report(outcome, job):
     os.write(1, f"{outcome} {job}\n".encode())

@@ -5,8 +5,11 @@ import time
 import redis
 import rq
 
-from connection import connection
-from failover_jobs import produce, run
+from connection import connection, sentinel
+from failover_jobs import SENTINEL_USER, produce, run
+
+for client in sentinel.sentinels:
+    client.get_connection_kwargs()["username"] = SENTINEL_USER
 
 queue = rq.Queue(connection=connection)
 
