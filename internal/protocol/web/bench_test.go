@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"math"
 	"net"
 	"strings"
 	"testing"
@@ -97,12 +98,23 @@ func repeatRequest(t testing.TB, i int) func() {
 	return send
 }
 
+// countAllocations returns the allocations of one call of send. Under the race detector, sync.Pool
+// drops values at random, so the call with the fewest counts there, instead of the average.
+func countAllocations(send func()) float64 {
+	const calls = 200
+	if !slow.RaceEnabled {
+		return testing.AllocsPerRun(calls, send)
+	}
+	fewest := math.Inf(1)
+	for range calls {
+		fewest = min(fewest, testing.AllocsPerRun(1, send))
+	}
+	return fewest
+}
+
 func TestHotRequestAllocations(t *testing.T) {
 	for i, r := range hotRequests {
-		if slow.RaceEnabled {
-			r.allocations += 8 // sync.Pool then drops a quarter of its values
-		}
-		if got := testing.AllocsPerRun(200, repeatRequest(t, i)); got > r.allocations {
+		if got := countAllocations(repeatRequest(t, i)); got > r.allocations {
 			t.Errorf("%s: %v allocations, want at most %v", r.name, got, r.allocations)
 		}
 	}
