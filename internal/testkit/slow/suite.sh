@@ -93,7 +93,8 @@ suite_race() {
 suite_raceall() {
 	without='raft|drystonetest|internal/(core/(api|etcdraft|health|host|members|membership|operation|replica|search)'
 	without="$without|base/codec|service/exact|storage|storage/wal"
-	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore|languages|mutants|tidy)"
+	without="$without|proof/(seeds|sim))|test/(contract|deploy|docs|e2e.*|explore)"
+	without="$without|test/(goldenlog|languages|mutants|tidy)"
 	race $($GO list $ALL_PACKAGES | grep -vE "^$($GO list -m)/($without)\$")
 }
 
