@@ -17,14 +17,19 @@ import (
 	"github.com/drystone-store/drystone/internal/base/process"
 )
 
-// waitTimeout limits the wait for a command, and for the output that the page shows.
-const waitTimeout = time.Minute
+const (
+	// waitTimeout limits the wait for the output that the page shows.
+	waitTimeout = time.Minute
+	// commandTimeout limits one command, which may be a build with an empty cache on a busy machine.
+	commandTimeout = 10 * time.Minute
+)
 
 // terminal is a shell, in which a page is followed from its beginning to its end.
 type terminal struct {
 	t      *testing.T
 	dir    string // where it began
 	in     io.Writer
+	pipe   *os.File // what out reads from
 	out    *bufio.Reader
 	beside int // commands that were started to run beside the others
 	// clusterLogs has the output file of each running cluster, by the command that started it.
@@ -51,8 +56,7 @@ func openTerminal(t *testing.T, dir string, env []string) *terminal {
 		<-shell.Done()
 		out.Close()
 	})
-	must(t, out.SetReadDeadline(time.Now().Add(10*waitTimeout)))
-	return &terminal{t: t, dir: dir, in: in, out: bufio.NewReader(out),
+	return &terminal{t: t, dir: dir, in: in, pipe: out, out: bufio.NewReader(out),
 		clusterLogs: map[string]string{}}
 }
 
@@ -61,6 +65,7 @@ const prompt = "\x04"
 // do types a command, and returns what it has printed, and its exit status.
 func (m *terminal) do(typed string) (printed string, status int) {
 	m.t.Helper()
+	must(m.t, m.pipe.SetReadDeadline(time.Now().Add(commandTimeout)))
 	// The next command can ask for the status by $?.
 	fmt.Fprintf(m.in, "{ %s\n} </dev/null\ns=$?; printf '\\004%%d\\004' $s; (exit $s)\n", typed)
 	printed, err := m.out.ReadString(prompt[0])
