@@ -147,7 +147,11 @@ suite("enqueue", concurrently, () => {
     }
     assert.deepEqual(proxy.exchanges, []);
   });
+});
 
+// These run one at a time. On a busy machine, two bursts and their proxies would keep this process
+// so busy that every attempt timed out.
+suite("a burst of calls", { ...concurrently, concurrency: 1 }, () => {
   test("adds each of 1,000 concurrent jobs once", async () => {
     const queue = new Queue(new Client({ endpoints: node.address }), "concurrent");
     await Promise.all(range(1000).map((value) => queue.enqueue(value, { retryForMs: Infinity })));
@@ -155,12 +159,12 @@ suite("enqueue", concurrently, () => {
     assert.deepEqual(values, range(1000));
   });
 
-  test("serves a second burst after the first has ended", async (t) => {
-    const { queue, name } = await setUp(t, node);
+  test("serves a second burst after the first has ended", async () => {
+    const queue = new Queue(new Client({ endpoints: node.address }), "bursts");
     const enqueue = (value: number): unknown => queue.enqueue(value, { retryForMs: Infinity });
     await Promise.all(range(300).map(enqueue));
     await Promise.all(range(300).map(enqueue));
-    assert.equal((await node.counts(name)).size, 600);
+    assert.equal((await node.counts("bursts")).size, 600);
   });
 
   test("sends 256 calls of a burst, and never those that give up meanwhile", async (t) => {
