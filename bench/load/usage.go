@@ -12,12 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Usage holds the CPU time and context switches of a cluster's processes, and the bytes that a
-// follower has read. Only Linux reports these figures; elsewhere they are zero.
+// Usage holds the CPU time and context switches of a cluster's processes. Only Linux reports these
+// figures; elsewhere they are zero.
 type Usage struct {
 	cpu, leaderCPU time.Duration
 	switches       int64
-	followerBytes  int64 // the bytes that the last follower in the list has read
 }
 
 // ReadUsage returns the usage so far of the processes whose IDs are in nodes. The leader must be
@@ -27,8 +26,6 @@ func ReadUsage(nodes []int) (u Usage) {
 		u.cpu += cpuTime(pid)
 		if i == 0 {
 			u.leaderCPU = u.cpu
-		} else {
-			u.followerBytes = readCounter(fmt.Sprintf("/proc/%d/io", pid), "rchar:")
 		}
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
 		for _, thread := range threads {
@@ -44,7 +41,6 @@ func (u *Usage) AddDifference(after, before Usage) {
 	u.cpu += after.cpu - before.cpu
 	u.leaderCPU += after.leaderCPU - before.leaderCPU
 	u.switches += after.switches - before.switches
-	u.followerBytes += after.followerBytes - before.followerBytes
 }
 
 // SetUsage sets the sample's usage per operation, from the total usage u of count operations.
@@ -52,7 +48,6 @@ func (s *Sample) SetUsage(u Usage, count float64) {
 	s.CPU = float64(u.cpu.Microseconds()) / count
 	s.LeaderCPU = float64(u.leaderCPU.Microseconds()) / count
 	s.Switches = float64(u.switches) / count
-	s.Bytes = float64(u.followerBytes) / count
 }
 
 // IsWorking reports whether a thread of the processes is runnable or waits for the disk.

@@ -19,7 +19,6 @@ type model struct {
 	leaderCPU   line    // µs of CPU per write under load, as a function of the follower count
 	software    line    // ms of a lone write minus its sync, as a function of the follower count
 	followerCPU float64 // µs of one follower's CPU per write under load
-	bytes       float64 // the bytes sent to one follower for each write
 }
 
 // line is the function base + slope × x.
@@ -55,7 +54,7 @@ func fitLine(xs, ys []float64) line {
 // fitModel fits the model to the run's samples. ok is false unless the run has measured every
 // cluster size.
 func (r *results) fitModel() (m model, ok bool) {
-	var followers, leaderCPU, latency, followerCPU, bytes []float64
+	var followers, leaderCPU, latency, followerCPU []float64
 	for _, nodes := range clusterSizes {
 		if len(r.Samples[sizeSeries(nodes, 1)]) == 0 || len(r.Samples[sizeSeries(nodes, 256)]) == 0 {
 			return m, false
@@ -66,14 +65,13 @@ func (r *results) fitModel() (m model, ok bool) {
 		latency = append(latency, lone.P50)
 		if nodes > 1 {
 			followerCPU = append(followerCPU, (loaded.CPU-loaded.LeaderCPU)/float64(nodes-1))
-			bytes = append(bytes, loaded.Bytes)
 		}
 	}
 	software := fitLine(followers, latency)
 	software.base -= r.Machine.SyncMs
 	return model{
 		leaderCPU: fitLine(followers, leaderCPU), software: software,
-		followerCPU: median(followerCPU), bytes: median(bytes),
+		followerCPU: median(followerCPU),
 	}, true
 }
 
@@ -81,6 +79,7 @@ func (r *results) fitModel() (m model, ok bool) {
 const (
 	assumedCores  = 8
 	assumedSyncMs = 0.5
+	assumedBytes  = 150 // sent to one follower for each write of 128 bytes
 )
 
 // These constants copy the limits with which package replica pipelines entries.
@@ -118,8 +117,8 @@ func (m model) ceiling(p placement, nodes int) (perSecond float64, limit string)
 	rates := []float64{
 		assumedCores * 1e6 / m.leaderCPU.at(nodes-1),
 		1e6 / m.followerCPU,
-		p.gigabits * 1e9 / 8 / (m.bytes * float64(nodes-1)),
-		maxEntryBytes / m.bytes * 1000 / m.roundMs(p, nodes),
+		p.gigabits * 1e9 / 8 / (assumedBytes * float64(nodes-1)),
+		maxEntryBytes * 1000.0 / assumedBytes / m.roundMs(p, nodes),
 	}
 	return slices.Min(rates), names[slices.Index(rates, slices.Min(rates))]
 }
@@ -157,7 +156,7 @@ func (m model) parameterTable() table {
 		{"software", m.software.String() + " ms", "fitted"},
 		{"leader CPU", m.leaderCPU.String() + " µs", "fitted"},
 		{"follower CPU", formatNumber(m.followerCPU) + " µs", "measured"},
-		{"bytes", formatNumber(m.bytes), "measured"},
+		{"bytes", fmt.Sprint(assumedBytes), "assumed"},
 		{"fsync", fmt.Sprint(assumedSyncMs, " ms"), "assumed"},
 		{"cores", fmt.Sprint(assumedCores), "assumed"},
 	}

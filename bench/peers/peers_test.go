@@ -163,7 +163,7 @@ func madeUpResults() *results {
 		followers := float64(nodes - 1)
 		r.Samples[sizeSeries(nodes, 1)] = []load.Sample{{P50: 0.3 + 0.1*followers}}
 		r.Samples[sizeSeries(nodes, 256)] = []load.Sample{
-			{LeaderCPU: 10 + followers, CPU: 10 + 3*followers, Bytes: 200},
+			{LeaderCPU: 10 + followers, CPU: 10 + 3*followers},
 		}
 	}
 	return r
@@ -180,7 +180,7 @@ func TestModel(t *testing.T) {
 		"leader CPU of 9 nodes": {m.leaderCPU.at(8), 18},
 		"follower CPU":          {m.followerCPU, 2},
 		"round":                 {m.roundMs(far, 3), 100},
-		"ceiling by " + limit:   {ceiling, maxEntryBytes / 200.0 * 10},
+		"ceiling by " + limit:   {ceiling, maxEntryBytes / 150.0 * 10},
 	} {
 		if got, want := pair[0], pair[1]; math.Abs(got/want-1) > 1e-9 {
 			t.Errorf("%s is %v, want %v", name, got, want)

@@ -61,7 +61,7 @@ func (r *results) values(s series, m metric) (values []float64) {
 func (r *results) medians(s series) (m load.Sample) {
 	fields := func(s *load.Sample) []*float64 {
 		return []*float64{
-			&s.Seconds, &s.PerSecond, &s.P50, &s.P99, &s.CPU, &s.LeaderCPU, &s.Switches, &s.Bytes,
+			&s.Seconds, &s.PerSecond, &s.P50, &s.P99, &s.CPU, &s.LeaderCPU, &s.Switches,
 		}
 	}
 	for i, field := range fields(&m) {
