@@ -22,6 +22,7 @@ type streamPart struct {
 // stackPart is a part of an imported stack.
 type stackPart struct {
 	Stack string
+	TTLMs uint64
 	Items []namedItem
 }
 
@@ -88,7 +89,8 @@ func (p *stackPart) appendTo(out []byte) []byte {
 		elements = item.appendTo(elements)
 	}
 	out = codec.AppendString(append(out, 0), p.Stack)   // in database 0
-	out = append(out, 0, byte(keyspace.Stack), 0, 0, 0) // a first part, without mark, TTL or head
+	out = append(out, 0, byte(keyspace.Stack), 0)       // a first part, without a mark
+	out = append(binary.AppendUvarint(out, p.TTLMs), 0) // without a head
 	return codec.AppendBytes(append(out, byte(len(p.Items))), elements)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -53,13 +54,19 @@ type recorder struct {
 	out       *json.Encoder
 	variables map[string]string
 	seen      map[string]bool // the names of commands
+
+	clockMayLag bool
+	clockStepMs int64
 }
 
 // record refuses to replace a recording.
 func record(version uint64) {
 	file := must(os.OpenFile(pathOf(version, "jsonl.gz"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644))
 	packed := must(gzip.NewWriterLevel(file, gzip.BestCompression))
-	r := recorder{newPlayer(version), json.NewEncoder(packed), map[string]string{}, map[string]bool{}}
+	r := recorder{
+		player: newPlayer(version), out: json.NewEncoder(packed),
+		variables: map[string]string{}, seen: map[string]bool{},
+	}
 	for _, text := range []string{protectedCall, callInRESP3, checkedCall} {
 		r.add(entry{Command: text, Setup: true}, "load", encode(scripting.LoadScript{Text: []byte(text)}))
 	}
@@ -84,6 +91,8 @@ func record(version uint64) {
 
 func (r *recorder) add(e entry, mode string, encoded []byte) {
 	e.Mode, e.Encoded = mode, encoded
+	e.ClockMayLag = r.clockMayLag
+	e.ClockStepMs = r.clockStepMs
 	e.Result = r.apply(&e)
 	must(0, r.out.Encode(e))
 }
@@ -96,6 +105,10 @@ func (r *recorder) addLine(line string) {
 	case line == "" || first == "#":
 	case first[0] == '$':
 		r.variables[first] = rest
+	case first == "clock":
+		step, mayLag := strings.CutSuffix(rest, " lagging")
+		r.clockMayLag = mayLag
+		r.clockStepMs = must(strconv.ParseInt(step, 10, 64))
 	case first == "lua":
 		r.addWrite(e, "script", evalOf(strings.ReplaceAll(rest, "¶", "\n"), admin, nil))
 	case first == "lua128k":
@@ -119,6 +132,7 @@ func (r *recorder) addLine(line string) {
 		r.addWrite(e, "txn", native.Operations.Named("txn").Encode(nil, &txn))
 	case first == "import":
 		batch := batchOf(rest)
+		batch.Since = r.op // the store refuses an import that began before a FLUSHALL
 		r.addWrite(e, "import", importer.Write.Encode(nil, batch))
 		r.add(entry{Command: line, Read: true}, "check of an import", importer.Check.Encode(nil, batch))
 	case first == "return":

@@ -32,6 +32,9 @@ type entry struct {
 	AtQuota bool   `json:",omitempty"`
 	LaterMs uint64 `json:",omitempty"` // so much time passes first
 
+	ClockMayLag bool  `json:",omitempty"`
+	ClockStepMs int64 `json:",omitempty"` // the wall clock moves by so much, and log time does not
+
 	ScriptBytes uint64 `json:",omitempty"` // if not 0, the setting max_script_bytes
 	ScriptSteps uint64 `json:",omitempty"` // if not 0, the setting max_script_steps
 	ValueBytes  uint64 `json:",omitempty"` // if not 0, the setting max_value_bytes
@@ -51,7 +54,8 @@ const unixMs = 1_800_000_000_123
 // apply returns an entry's Result.
 func (p *player) apply(e *entry) string {
 	ctx := &statemachine.Context{
-		Index: p.op + 1, Op: p.op + 1, LogTime: 5000 + e.LaterMs, Now: unixMs + e.LaterMs,
+		Index: p.op + 1, Op: p.op + 1, LogTime: 5000 + e.LaterMs,
+		Now: uint64(unixMs+e.ClockStepMs) + e.LaterMs, ClockMayLag: e.ClockMayLag,
 		Version: p.version, Trial: e.Trial,
 		Settings: api.Settings{MaxValueBytes: 8192, MaxScriptSteps: 2_000_000, MaxScriptBytes: 32 << 20},
 	}
