@@ -210,7 +210,7 @@ func (c *cluster) startGhosts(formed map[uint64]string) map[uint64]*ghost {
 		}
 		g := &ghost{hello: wire.Hello{Node: id, Boot: 1, Incarnation: incarnation(id),
 			Cluster: formed[id], Knows: api.ClusterVersion,
-			Features: wire.FeatureLineups | wire.FeatureConfirmed}}
+			Features: wire.FeatureConfirmed}}
 		tr, err := transport.Start(transport.Config{
 			Listener: transport.AdaptListener(config.PeerListener),
 			Dial:     transport.AdaptDial(config.Dial),

@@ -131,7 +131,6 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 		Knows: cmp.Or(c.MaxClusterVersion, api.ClusterVersion), Service: c.Service, Name: c.Name,
 	}
 	hello.NonVoter = c.NonVoter
-	hello.Features = wire.FeatureLineups
 	if c.HoldUpgrades {
 		hello.Features |= wire.FeatureHold
 	}

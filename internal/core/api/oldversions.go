@@ -298,3 +298,26 @@ const (
 
 	ClockOpsSince = 15 // a restored cluster's op rises to the current time in µs, if that is higher
 )
+
+// Version 16, of release 0.15.
+//
+// It changes these encodings and effects:
+//
+//   - a service's commands: kind 10 accepts a state whose replay differs.
+//   - a service's snapshot: its header marks such a state, until it is accepted.
+//   - FLUSHDB: is refused in database 0 while a stack that is not transient has a job, and costs
+//     the steps of a lookup for each stack with leases.
+//   - DEL, and a deadline in the past: leave an empty stack in place of one with a limit or a
+//     pause.
+//   - a TTL that a Redis command or an import sets: ends by the wall clock. The reply to a pop, and
+//     the return of its items, may have such a deadline.
+//   - entries: version 5 marks a wall clock that may lag. A relative TTL then counts log time.
+//   - the store's content: version 12, with wall-clock deadlines.
+const (
+	FlushGuardSince  = 16 // FLUSHDB does not delete the jobs of drystone's own queues
+	KeepsLimitsSince = 16 // a stack's limit and pause outlast DEL
+
+	ReplayVerdictsSince = 16 // a service's differing replay is remembered until it is accepted
+
+	WallClockTTLsSince = 16 // a TTL from a Redis command also runs while all nodes are down
+)

@@ -216,7 +216,7 @@ const (
 	TryQuery
 	// DuplicateQuery asks what the deduplication table would answer to a request, without the log.
 	// statemachine.EncodeDuplicateQuery makes the query. The reply is an encoded Fate: FateAbsent if
-	// the request would be executed. A leader of release 0.2 replies with nothing.
+	// the request would be executed.
 	DuplicateQuery
 	// ViewQuery asks for ReadResult.View, a frozen copy of the machine. It has no query and no reply.
 	// It must be a stale read, which a node never sends to a peer.
@@ -243,7 +243,7 @@ type ReadResult struct {
 	Code    Code
 	Reply   []byte
 	Index   uint64 // applied when it was read
-	Op      uint64 // of the last request applied then; 0: a leader of release 0.2 has answered
+	Op      uint64 // of the last request applied then
 	Term    uint64
 	StaleMs uint64 // with Stale: since the node was up to date with a leader, or led a majority
 	LogTime uint64 // with Timed: the leader's log time when it confirmed the read; 0: not known

@@ -138,7 +138,7 @@ func (r *simCluster) start(n *simNode) error {
 	n.simProcess = &simProcess{dir: dir, asked: map[replica.Ticket]string{}}
 	n.membership = membership.New(storage.Startup{Identity: id}, membership.Config{
 		Hello: wire.Hello{Peer: cluster[n.id], Knows: api.ClusterVersion}, Cluster: cluster,
-		ElectionMs: 50,
+		ElectionMs: 50, SkipsLineup: true,
 	})
 	n.membership.Begin()
 	return nil

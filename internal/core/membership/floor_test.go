@@ -26,7 +26,7 @@ func TestFloorInTheHandshake(t *testing.T) {
 	}
 
 	m.follow(&Tick{Now: 2, InForce: m.applied, Applied: m.applied, Version: floor})
-	if got := m.Check(2, h); !strings.Contains(got.Detail, "this cluster is at version 15") {
+	if got := m.Check(2, h); !strings.Contains(got.Detail, "this cluster is at version 16") {
 		t.Errorf("after the raise: %+v", got)
 	}
 
@@ -50,8 +50,8 @@ func TestFloorAmongFounders(t *testing.T) {
 func wantFloorRefusal(t *testing.T, got wire.HelloReply) {
 	t.Helper()
 	for _, want := range []string{
-		"node 2 runs an older drystone that supports cluster version 14",
-		"node 1 needs version 15", "Stop all nodes", "release " + api.PreviousRelease,
+		"node 2 runs an older drystone that supports cluster version 15",
+		"node 1 needs version 16", "Stop all nodes", "release " + api.PreviousRelease,
 	} {
 		if got.Code != wire.HelloVersion || !strings.Contains(got.Detail, want) {
 			t.Errorf("the verdict lacks %q: %+v", want, got)

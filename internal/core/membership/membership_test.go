@@ -35,7 +35,7 @@ func follow(m *Membership, now uint64, c *members.Configuration) {
 func founder(node uint64, nodes int) *Membership {
 	c := Config{
 		Hello:   wire.Hello{Peer: "told", Knows: api.ClusterVersion},
-		Cluster: map[uint64]string{}, ElectionMs: 100,
+		Cluster: map[uint64]string{}, ElectionMs: 100, SkipsLineup: true,
 	}
 	for n := range uint64(nodes) {
 		c.Cluster[n+1] = "given"

@@ -19,7 +19,8 @@ func TestRestoredInsteadOfJoin(t *testing.T) {
 		id.Origin = origin
 		m := start(pledged(id), Config{
 			Hello: wire.Hello{Peer: cluster[id.Node], Knows: api.ClusterVersion}, Cluster: cluster,
-			Join: []string{cluster[3-id.Node]},
+			SkipsLineup: true,
+			Join:        []string{cluster[3-id.Node]},
 		})
 		m.Begin()
 		nodes = append(nodes, m)

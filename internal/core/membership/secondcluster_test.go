@@ -25,7 +25,7 @@ func oldMember() wire.Hello {
 func exposedFounder(origin storage.Origin, nodes int) *Membership {
 	c := Config{
 		Hello:   wire.Hello{Peer: "own", Knows: api.ClusterVersion},
-		Cluster: map[uint64]string{}, IsExposed: true,
+		Cluster: map[uint64]string{}, IsExposed: true, SkipsLineup: true,
 	}
 	for n := range uint64(nodes) {
 		c.Cluster[n+1] = "given"

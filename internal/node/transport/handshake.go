@@ -29,7 +29,6 @@ func (t *Transport) tune(conn net.Conn) {
 func (t *Transport) hello(to uint64) wire.Hello {
 	h := t.config.Hello()
 	h.To, h.Protocol = to, wire.Protocol
-	h.Features |= wire.FeatureKeepalives
 	return h
 }
 

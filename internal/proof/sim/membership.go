@@ -25,9 +25,7 @@ func (h *server) newMembership(opened storage.Startup) *membership.Membership {
 		Random:     uint32(mix(w.Options.Seed, h.life())),
 		ElectionMs: h.memberClock().Election,
 	}
-	if w.comparesLineups() {
-		c.Hello.Features = wire.FeatureLineups
-	}
+	c.SkipsLineup = !w.comparesLineups()
 	h.addList(&c, opened.Identity.Cluster != "")
 	c.Hello.NonVoter = h.drawNonVoter(opened)
 	for _, m := range h.seeds {
