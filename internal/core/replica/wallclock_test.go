@@ -116,6 +116,7 @@ func TestWallClockMayLag(t *testing.T) {
 	} {
 		o := defaults(3, 1)
 		o.version = version
+		o.config.MinVersion = version // the simulator also runs nodes below the floor
 		w, nodes := clockWorldWith(t, o)
 		w.wantLagMark(false)
 		nodes[0].setClockError(dayMs) // one wrong clock beside two right ones
