@@ -38,13 +38,11 @@ UNPACK = tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive $(AGAI
 OTHER = $(if $(AGAINST),bench/out/against/$(or $(LABEL),$(notdir $(AGAINST))))
 
 # The binary of the commit AGAINST, and today's node program with the commit's library and client.
-# That program imports ctxtime, which releases up to 0.14 lack.
 bench-against:
 ifdef AGAINST
 	$(UNPACK) && $(GO) build -C "$$tree" -trimpath -o '$(CURDIR)/$(OTHER)' ./cmd/drystone && \
 	  (cd "$$tree/bench" && rm -rf library load node worker) && \
 	  cp -R bench/library bench/load bench/node bench/worker "$$tree/bench" && \
-	  mkdir -p "$$tree/internal/base" && cp -R internal/base/ctxtime "$$tree/internal/base" && \
 	  $(GO) build -C "$$tree/bench" -trimpath -o '$(CURDIR)/$(OTHER).node' ./node && \
 	  if [ -d "$$tree/outbox" ] && [ -n '$(AGAINST_OUTBOX)' ]; then \
 	    rm -rf "$$tree/bench/river" && cp -R bench/river "$$tree/bench" && \

@@ -23,8 +23,6 @@ x-node: &node
     - --resp=0.0.0.0:6379
     - --certs=/certs
   environment:
-    # The default, set here so that it also applies after a rollback to an image of 0.14.
-    DRYSTONE_RESP_WAIT: 20s
     # At a stop, a voter serves until a majority is available without it, for this long at most.
     DRYSTONE_STOP_WAIT: 2m
     # For `docker compose exec drystone-1 drystone ...`.

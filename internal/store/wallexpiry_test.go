@@ -80,7 +80,7 @@ func TestWallExpiryLeavesOtherTTLsInLogTime(t *testing.T) {
 	var snapshot strings.Builder
 	s.Snapshot().WriteTo(&snapshot)
 	if format := snapshot.String()[len("drystone store ")]; format > 11 {
-		t.Errorf("the snapshot has the format %d, which release 0.14 cannot read", format)
+		t.Errorf("the snapshot has the format %d, which needs cluster version 16", format)
 	}
 	s.stepWallClock(3_600_000)
 	s.wantReply("pttl old", ":10000")

@@ -139,16 +139,3 @@ func TestAdviceOnBackupAndQuota(t *testing.T) {
 		p.showsVerdict("warn", "The data has reached its quota")
 	}
 }
-
-// The page may move to a node of the previous release, whose reply has no problems.
-func TestClusterViewAtOtherRelease(t *testing.T) {
-	t.Parallel()
-	url := cluster(t, 1)
-	p := open(t, url+"#cluster", 1280, 800)
-	p.says("stored replies")
-	p.run(`const realFetch = fetch;
-		window.fetch = (url, options) => String(url).endsWith("v1/status/members")
-			? Promise.resolve(Response.json({ members: [{ id: 1, status: drystone.source.status }] }))
-			: realFetch(url, options)`)
-	p.wait("link to the node", `document.querySelector(".view a")?.href === "`+url+`#cluster"`)
-}

@@ -16,11 +16,10 @@ import (
 	"github.com/drystone-store/drystone/internal/node/httpclient"
 )
 
-// The control socket is normally dev.sock in the cluster's directory, where the commands of release
-// 0.8 look for it. That is not always possible: a shared folder or a Windows drive under WSL cannot
-// hold a socket, and without /proc a socket's path must be short. In those cases the socket is in a
-// private temporary folder. The cluster's directory records that folder's path, and the folder has
-// a symbolic link back to the directory.
+// The control socket is normally dev.sock in the cluster's directory. That is not always possible:
+// a shared folder or a Windows drive under WSL cannot hold a socket, and without /proc a socket's
+// path must be short. In those cases the socket is in a private temporary folder. The cluster's
+// directory records that folder's path, and the folder has a symbolic link back to the directory.
 const (
 	socketFile       = "dev.sock"
 	socketRecordFile = "dev.sock.path"

@@ -10,8 +10,7 @@ const (
 
 	// reportIntervals is how many intervals the leader waits for the hashes of a large state, because
 	// the next comparison makes late reports worthless. A node begins to hash within one interval,
-	// and may report in the next. A member that is down never reports. Nor does a member that runs
-	// drystone 0.14, if its copy is slow.
+	// and may report in the next. A member that is down never reports.
 	reportIntervals = 3
 )
 

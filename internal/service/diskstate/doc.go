@@ -54,9 +54,6 @@
 //   - position: u8 1, owner, the op of the last command or of the restored snapshot (v), the
 //     records that are not in the journal, a record with the history, checksum of all that (u32).
 //     The last record has the op after the position's, and the history in place of a reply.
-//     Releases up to 0.14 write no history, and keep that record among the replies. That is
-//     harmless: they look up no reply beyond the position, and the record of a command with that op
-//     replaces it.
 //   - history: the hash of all results (u64); the last command's index (v), log time (v) and
 //     checksum (u32); the hash of the origin's cluster ID (u64); the owner's node ID (v) and index
 //     of admission (v); the hash of each former owner or origin (u64), oldest first.

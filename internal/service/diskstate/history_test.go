@@ -93,27 +93,12 @@ func TestCheckLogRefusesFormerOwners(t *testing.T) {
 	}
 }
 
-// Release 0.14 keeps the history among the replies, and appends later replies to it.
-func TestHistoryIsHarmlessAsReply(t *testing.T) {
-	written := position{"cluster/one", 7, record{7, 5, []byte("a")}.appendTo(nil), &history{
-		1, commandID{2, 3, 4}, ancestry{5, 7, 8, []uint64{9, 10}},
-	}}
-	if p, err := decodePosition(written.encode()); err != nil || !reflect.DeepEqual(p, written) {
-		t.Errorf("%+v is decoded as %+v: %v", written, p, err)
-	}
-	old := position{owner: written.owner, op: 7}
-	old.replies = record{8, 7, written.history.encode()}.appendTo(bytes.Clone(written.replies))
-	if !bytes.Equal(old.encode(), written.encode()) {
-		t.Fatal("the history is not encoded as a record")
-	}
-	for _, next := range []uint64{8, 9} {
-		later := position{owner: old.owner, op: next}
-		later.replies = record{next, 7, []byte("b")}.appendTo(bytes.Clone(old.replies))
-		p, err := decodePosition(later.encode())
-		all := records{}
-		all.add(p.replies)
-		if err != nil || p.history != nil || !all.cover(5, next) || string(all[next].reply) != "b" {
-			t.Errorf("after op %d, the position is %+v: %v", next, p, err)
+// A position from release 0.14 or earlier has no history.
+func TestPositionDecodesWithAndWithoutHistory(t *testing.T) {
+	for _, h := range []*history{nil, {1, commandID{2, 3, 4}, ancestry{5, 7, 8, []uint64{9, 10}}}} {
+		written := position{"cluster/one", 7, record{7, 5, []byte("a")}.appendTo(nil), h}
+		if p, err := decodePosition(written.encode()); err != nil || !reflect.DeepEqual(p, written) {
+			t.Errorf("%+v is decoded as %+v: %v", written, p, err)
 		}
 	}
 }

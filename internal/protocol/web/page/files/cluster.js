@@ -1,5 +1,4 @@
 // The view Cluster: each member with its limits and its warnings.
-import { url } from "./api.js";
 import { html } from "./html.js";
 import { load, loaded, may } from "./listing.js";
 import { Live } from "./live.js";
@@ -50,17 +49,11 @@ function Warnings({ problems, members }) {
 const leaderPage = ({ source }) =>
   (source instanceof Live && source.survey.findings?.leaderURL) || "";
 
-/** During an upgrade, the page may have moved to a node of another release. @param {{page:string}} p */
-const OtherRelease = ({ page }) =>
-  html`<p class="card">This page now uses a node that runs another release.
-    <a href=${page}>Open that node's dashboard</a> to see the members.</p>`;
-
 /** @param {{app:App}} p */
 export function Cluster({ app }) {
   return loaded(
     load(app, "members", `${leaderPage(app)}v1/status/members`, 2000),
-    (/** @type {{members:Report[], problems?:Problem[]}} */ { members, problems }) => {
-      if (!problems) return html`<${OtherRelease} page=${url(`${leaderPage(app)}#cluster`)} />`;
+    (/** @type {{members:Report[], problems:Problem[]}} */ { members, problems }) => {
       const all = members
         .flatMap((m) => m.status || [])
         .sort(

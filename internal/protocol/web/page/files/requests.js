@@ -74,7 +74,7 @@ export function exchangeAt(event, at, hop = hopMs) {
 /** Returns a request's operation and name, and its value if its log entry has no other request. @type {(r:Recording, e:Event)=>string} */
 function describe(r, e) {
   const plain = `${e.operation} ${e.name_encoding ? "" : e.name || ""}`.trim();
-  if (e.outcome !== "applied") return plain; // older nodes report the index of another request
+  if (e.outcome !== "applied") return plain; // only then is the index that of its own entry
   const states = r.states.get(e.node) || [];
   const [i, index] = [after(states, e.at, timeOf), e.index || Infinity];
   const state = states.slice(Math.max(0, i - 1), i + 2).find((s) => (s.commit || 0) >= index);
