@@ -4,7 +4,7 @@
 # in a git repository. Any deeper, each Gemfile would need the option glob.
 Gem::Specification.new do |spec|
   spec.name = "drystone-sidekiq"
-  spec.version = "0.15.0"
+  spec.version = "0.16.0"
   spec.summary = "A Sidekiq fetcher that takes jobs under drystone's leases"
   spec.authors = ["The drystone authors"]
   spec.license = "Apache-2.0"
