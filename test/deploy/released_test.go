@@ -16,7 +16,7 @@ import (
 )
 
 // releasedValues changes every value of the chart of the latest release.
-const releasedValues = "testdata/values-0.14.yaml"
+const releasedValues = "testdata/values-0.15.yaml"
 
 // releasedDeploy returns the folder deploy of a release.
 func releasedDeploy(t *testing.T, commit string) string {
@@ -155,7 +155,11 @@ func TestReleasedObjectsKeepTheirFields(t *testing.T) {
 		slow.Nightly(t)
 		expectKeptFields(t, proc.Release13, "testdata/values-0.13.yaml")
 	})
-	t.Run("0.14", func(t *testing.T) { expectKeptFields(t, proc.Release14, releasedValues) })
+	t.Run("0.14", func(t *testing.T) {
+		slow.Nightly(t)
+		expectKeptFields(t, proc.Release14, "testdata/values-0.14.yaml")
+	})
+	t.Run("0.15", func(t *testing.T) { expectKeptFields(t, proc.Release15, releasedValues) })
 }
 
 func expectKeptFields(t *testing.T, commit, valuesFile string) {
@@ -203,7 +207,7 @@ func withoutValue(values map[string]any, name string) map[string]any {
 // The chart accepts every value of the latest release, and each still has an effect.
 func TestReleasedValuesKeepTheirEffect(t *testing.T) {
 	t.Parallel()
-	defaults := decodeYAML(t, readFile(t, releasedDeploy(t, proc.Release14), "chart/values.yaml"))[0]
+	defaults := decodeYAML(t, readFile(t, releasedDeploy(t, proc.Release15), "chart/values.yaml"))[0]
 	changed := decodeYAML(t, readFile(t, ".", releasedValues))[0]
 	names := valueNames(changed)
 	expect(t, "the values in "+releasedValues, fmt.Sprint(names), fmt.Sprint(valueNames(defaults)))

@@ -13,7 +13,7 @@ import (
 
 var stopAllNodes = regexp.MustCompile(`(?s)\n### Stop all nodes\n.*?\n### `)
 
-// TestUpgradeOlderCluster follows "Stop all nodes" on the data directories of 0.13. The old nodes
+// TestUpgradeOlderCluster follows "Stop all nodes" on the data directories of 0.14. The old nodes
 // run the previous release, whose hold keeps the version of those directories.
 func TestUpgradeOlderCluster(t *testing.T) {
 	t.Parallel()
@@ -24,7 +24,7 @@ func TestUpgradeOlderCluster(t *testing.T) {
 	removeHold, serve, check := steps[3:5], steps[5], steps[6:]
 
 	home := t.TempDir()
-	proc.ReleasedData(t, proc.Release13, "native", home)
+	proc.ReleasedData(t, proc.Release14, "native", home)
 	install(t, home, proc.LastRelease(t).Binary)
 	operator, machines := openMachines(t, home)
 	for _, m := range machines {
@@ -33,7 +33,7 @@ func TestUpgradeOlderCluster(t *testing.T) {
 		m.follow(step{typed: "PID=$!\n"})
 	}
 	operator.follow(step{typed: "drystone status --check\n"})
-	operator.follow(step{typed: "drystone status --json\n", shows: `…"cluster_version":14,…`})
+	operator.follow(step{typed: "drystone status --json\n", shows: `…"cluster_version":15,…`})
 	operator.follow(step{typed: "drystone push jobs last\n"})
 	operator.follow(step{typed: "drystone stack items jobs >jobs && grep -x 'value 1' jobs\n"})
 

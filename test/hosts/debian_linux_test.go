@@ -16,8 +16,8 @@ const (
 	debianSuite = "bookworm"
 
 	// The release from which the tests upgrade.
-	oldCommit  = proc.Release14
-	oldVersion = "0.14.0"
+	oldCommit  = proc.Release15
+	oldVersion = "0.15.0"
 )
 
 // cached returns a directory in the user's cache. If it does not exist yet, a bash script first

@@ -14,7 +14,7 @@
 //
 // These tests need root, the git history, and the packages debootstrap and systemd-container. The
 // first run fetches a root file system from the Debian mirror that apt uses, and builds the package
-// of 0.14. Both are cached in ~/.cache/drystone-tests. To use an existing root file system, set
+// of 0.15. Both are cached in ~/.cache/drystone-tests. To use an existing root file system, set
 // TEST_DEBIAN_ROOT. To use files that `make dist` has already built, set TEST_DIST to their
 // directory. Both variables take an absolute path.
 package hosts

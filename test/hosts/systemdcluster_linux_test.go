@@ -193,14 +193,14 @@ func TestSystemdUpgrade(t *testing.T) {
 	f.checkJobs()
 }
 
-// TestSystemdUpgradeOlderCluster upgrades the data directories of 0.13 with all nodes stopped. The
+// TestSystemdUpgradeOlderCluster upgrades the data directories of 0.14 with all nodes stopped. The
 // nodes begin with the previous package, whose hold keeps the version of those directories.
 func TestSystemdUpgradeOlderCluster(t *testing.T) {
 	needs(t, "systemd-nspawn", "pgrep")
 	older, newer := oldPackage(t), newPackage(t)
 	f := installFleet(t, older)
 	recorded := t.TempDir()
-	proc.ReleasedData(t, proc.Release13, "native", recorded)
+	proc.ReleasedData(t, proc.Release14, "native", recorded)
 	signal := manualBlock(t, "deploy.md", "systemctl stop --no-block")
 	f.runOnAll(signal)
 	f.runOnAll("systemctl stop drystone")
@@ -214,7 +214,7 @@ func TestSystemdUpgradeOlderCluster(t *testing.T) {
 			systemctl start drystone`)
 	}
 	f.awaitHealthy()
-	f.expectRelease(older, 14)
+	f.expectRelease(older, 15)
 	const listJobs = ". ./environment; drystone stack items jobs"
 	jobs := f.operator.run(listJobs)
 

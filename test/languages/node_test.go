@@ -60,6 +60,11 @@ func buildNodePackage(dir string) error {
 	if err := os.CopyFS(filepath.Join(dir, nodeWorkers), os.DirFS("testdata/node")); err != nil {
 		return err
 	}
+	return buildNodeSources(dir)
+}
+
+// buildNodeSources installs the tools of the package in dir, and builds it there.
+func buildNodeSources(dir string) error {
 	for _, args := range [][]string{
 		{"ci", "--include=dev", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"},
 		{"run", "build"},

@@ -28,7 +28,7 @@ func TestPostponedDelete(t *testing.T) {
 		"Failure":    testPostponedFailure,
 		"Stop":       func(f fixture) { testStopWithPostponedRows(f, server.url) },
 		"Kill":       func(f fixture) { testKillWithPostponedRows(f, server.url, ".") },
-		"KillBesideRelease14": func(f fixture) {
+		"KillBesideLastRelease": func(f fixture) {
 			testKillWithPostponedRows(f, server.url, proc.LastRelease(f.T).Source)
 		},
 	} {

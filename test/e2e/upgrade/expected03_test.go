@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/proof/respclient"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
@@ -30,6 +31,8 @@ type expectedRedis struct {
 		Reply    any
 	}
 	Due []dueNames
+
+	age time.Duration // the most by which the TTLs have shrunk while no node ran
 }
 
 func charactersToBytes(text string) string {
@@ -126,9 +129,10 @@ func (want *expectedRedis) checkReads(t *testing.T, n *proc.Node) {
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(want.Strings)),
 		maps.Keys(want.Lists)) {
 		names = append(names, charactersToBytes(name))
-		// Less than ten minutes of log time have passed. An absolute time is good to two seconds.
+		// An absolute time is good to two seconds.
 		ttl, left := want.TTL[name], redisTTL(t, n, charactersToBytes(name))
-		if ttl == 0 && left != -1 || ttl > 0 && (left <= ttl-600_000 || left > ttl+2000) {
+		minLeft := ttl - (maxPassed + want.age).Milliseconds()
+		if ttl == 0 && left != -1 || ttl > 0 && (left <= minLeft || left > ttl+2000) {
 			t.Errorf("node %d: %q has a TTL of %d ms, and was given %d", n.ID, name, left, ttl)
 		}
 	}

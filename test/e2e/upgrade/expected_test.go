@@ -94,6 +94,9 @@ type expected struct {
 
 	// From release 0.13 on.
 	V14 *expectedV14
+
+	// From release 0.15 on.
+	V16 *expectedV16
 }
 
 // recordedPoint identifies the state after an entry.
@@ -143,6 +146,9 @@ func readExpected(t *testing.T, dir string) *expected {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if want.V16 != nil {
+		want.allowForAge()
+	}
 	return want
 }
 
@@ -155,6 +161,9 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V14 != nil {
 		want.V14.checkDeadlines(t, last)
+	}
+	if want.V16 != nil {
+		want.V16.checkAlarms(t, last)
 	}
 	for _, n := range c.Nodes {
 		if id := e2e.NodeStatus(t, n).ClusterID; (id == want.Cluster) == want.restored {
@@ -194,6 +203,12 @@ func (want *expected) check(t *testing.T, c *proc.Cluster) {
 	}
 	if want.V14 != nil {
 		want.V14.check(t, c, want.restored, want.dir)
+	}
+	if want.V16 != nil {
+		want.V16.check(t, c, want.restored)
+		for _, d := range want.Redis.Due {
+			wantGone(t, last, d.List)
+		}
 	}
 	e2e.WaitEqual(t, c.URLs())
 }
@@ -442,7 +457,7 @@ func (want *expected) remaining(t *testing.T, n *proc.Node, d dueNames) (left []
 
 // checkDeadlines checks that no TTL or lease has ended early, or is going to.
 func (want *expected) checkDeadlines(t *testing.T, n *proc.Node) {
-	for i, d := range slices.Concat(want.Due, want.Redis.Due) {
+	for i, d := range want.dueInLogTime() {
 		left := want.remaining(t, n, d)
 		// The status has the log time of the last entry. This makes it later than the reads.
 		e2e.MustCall(t, http.MethodPost, n.URL()+"/v1/txn", fmt.Sprint("tick-", i),
@@ -457,7 +472,7 @@ func (want *expected) checkDeadlines(t *testing.T, n *proc.Node) {
 func (want *expected) checkExpiry(t *testing.T, c *proc.Cluster) {
 	pace, n := time.NewTicker(200*time.Millisecond), c.Nodes[len(c.Nodes)-1]
 	defer pace.Stop()
-	for _, d := range slices.Concat(want.Due, want.Redis.Due) {
+	for _, d := range want.dueInLogTime() {
 		poll.Eventually(t, fmt.Sprintf("the end of %+v", d), func() bool {
 			ended := slices.Max(want.remaining(t, n, d)) == 0
 			if !ended {

@@ -27,6 +27,8 @@ type recordedObject struct {
 	Size     int
 	TTLHours int    `json:"ttl_hours"` // 0 without a TTL
 	Content  string // as JSON, or the SHA-256 of that if it is long
+
+	MaxAgeHours int `json:"-"` // the most by which the TTL has shrunk while no node ran
 }
 
 // unrecordedName matches the objects that change with time, and so have fields of their own.
@@ -48,13 +50,24 @@ func (want recordedObjects) check(t *testing.T, n *proc.Node, part string, opts 
 		call := inDatabase(t, n, strconv.Itoa(database))
 		for _, name := range call("KEYS", "*"+part+"*").Elements {
 			if !unrecordedName.MatchString(name.Text) {
-				got[fmt.Sprint(database, " ", replyAsJSON(name))] = readObject(call, name.Text)
+				place := fmt.Sprint(database, " ", replyAsJSON(name))
+				got[place] = readObject(call, name.Text).withoutAging(want[place])
 			}
 		}
 	}
 	if diff := cmp.Diff(want, got, opts...); diff != "" {
 		t.Errorf("node %d has other objects (-recorded +now):\n%s", n.ID, diff)
 	}
+}
+
+// withoutAging returns the object with the recorded TTL, if only its age has shortened its own.
+func (o recordedObject) withoutAging(recorded recordedObject) recordedObject {
+	o.MaxAgeHours = recorded.MaxAgeHours
+	shrink := recorded.TTLHours - o.TTLHours
+	if o.TTLHours > 0 && shrink > 0 && shrink <= o.MaxAgeHours {
+		o.TTLHours = recorded.TTLHours
+	}
+	return o
 }
 
 func readObject(call func(...string) respclient.Reply, name string) recordedObject {

@@ -73,7 +73,7 @@ func wantNodeRefusesHold(t *testing.T, n *proc.Node, version string) {
 func TestFloorRefusesAHoldOfOldData(t *testing.T) {
 	t.Parallel()
 	for release, version := range map[string]string{
-		proc.Release01: "1", proc.Release03: "4", proc.Release13: "14",
+		proc.Release01: "1", proc.Release03: "4", proc.Release14: "15",
 	} {
 		for _, engine := range []string{"native", "etcd"} {
 			t.Run(version+"/"+engine, func(t *testing.T) {
@@ -93,8 +93,8 @@ func TestFloorRefusesAHoldOfAnOldService(t *testing.T) {
 	o := drystone.Options{
 		Dir: t.TempDir(), Peer: proc.Loopback(proc.FreePorts(t, 1)[0]), Flags: []string{holdFlag},
 	}
-	oldcluster.Found(t, o.Dir, o.Peer, 14)
-	wantHoldRefusal(t, o.Dir, "14", func() string {
+	oldcluster.Found(t, o.Dir, o.Peer, 15)
+	wantHoldRefusal(t, o.Dir, "15", func() string {
 		log, err := drystone.OpenLog(o)
 		if err == nil {
 			log.Close()
@@ -109,7 +109,7 @@ func TestFloorHoldsTheDataOfTheLastRelease(t *testing.T) {
 	for _, engine := range []string{"native", "etcd"} {
 		t.Run(engine, func(t *testing.T) {
 			dir := t.TempDir()
-			proc.ReleasedData(t, proc.Release14, engine, dir)
+			proc.ReleasedData(t, proc.Release15, engine, dir)
 			c := proc.New(t, proc.Options{Dir: dir, Flags: []string{"--engine", engine, holdFlag}})
 			e2e.StartAll(c)
 			awaitClusterVersion(c, api.MinClusterVersion)
@@ -122,7 +122,7 @@ func TestFloorHoldsTheDataOfTheLastRelease(t *testing.T) {
 func TestFloorWithAMemberThatMissedTheRaise(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	proc.ReleasedData(t, proc.Release13, "native", dir)
+	proc.ReleasedData(t, proc.Release14, "native", dir)
 	c := proc.New(t, proc.Options{Dir: dir})
 	late := c.Node(3)
 	c.Node(1).Start()
@@ -131,7 +131,7 @@ func TestFloorWithAMemberThatMissedTheRaise(t *testing.T) {
 	for _, n := range c.Nodes[:2] {
 		e2e.RestartAs(n, proc.Binary(t), holdFlag)
 	}
-	wantNodeRefusesHold(t, late, "14")
+	wantNodeRefusesHold(t, late, "15")
 	late.Start()
 	late.WaitReady()
 	e2e.RestartAs(late, proc.Binary(t), holdFlag)
@@ -153,7 +153,7 @@ func TestFloorUnderALeaderThatHoldsBelowIt(t *testing.T) {
 	leader, upgraded := c.WaitLeader(), followers[0]
 	upgraded.Stop()
 	upgraded.Upgrade(proc.Binary(t))
-	wantNodeRefusesHold(t, upgraded, "14")
+	wantNodeRefusesHold(t, upgraded, "15")
 
 	upgraded.Start()
 	poll.Eventually(t, "the health needs_upgrade", func() bool {
@@ -166,7 +166,7 @@ func TestFloorUnderALeaderThatHoldsBelowIt(t *testing.T) {
 	wantRefusal := func(status int, body string, _ http.Header) {
 		t.Helper()
 		if status != http.StatusServiceUnavailable || strings.Contains(body, "no_leader") ||
-			!strings.Contains(body, "keeps the cluster at version 14") ||
+			!strings.Contains(body, "keeps the cluster at version 15") ||
 			!strings.Contains(body, "without --hold-upgrades") {
 			t.Errorf("the response is %d %s", status, body)
 		}
@@ -209,7 +209,7 @@ func TestFloorKeepsAHeldJoinerFromLeading(t *testing.T) {
 			if status := joiner.Exited(); status != 1 {
 				t.Errorf("the exit status is %d", status)
 			}
-			if log := joiner.Log(); !strings.Contains(log, "the data has cluster version 14,") {
+			if log := joiner.Log(); !strings.Contains(log, "the data has cluster version 15,") {
 				t.Errorf("the exit message does not name the version: %s", log)
 			}
 			joiner.Upgrade(old)

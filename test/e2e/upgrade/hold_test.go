@@ -91,7 +91,7 @@ func TestHoldAdmitsNamesAndNonVoters(t *testing.T) {
 // A restored cluster is held at the floor, here by a node that began empty. Older data rises to it.
 func TestHoldAfterRestore(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{proc.Release02, proc.Release14} {
+	for _, release := range []string{proc.Release02, proc.Release15} {
 		dir := t.TempDir()
 		proc.ReleasedData(t, release, "etcd", dir)
 		c := proc.New(t, proc.Options{Nodes: 2, Flags: []string{"--engine", "etcd"}})

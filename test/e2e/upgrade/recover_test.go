@@ -21,12 +21,13 @@ func TestRecoverReleased(t *testing.T) {
 		proc.Release09: {"native", "etcd"}, proc.Release10: {"native", "etcd"},
 		proc.Release11: {"native", "etcd"}, proc.Release12: {"native", "etcd"},
 		proc.Release13: {"native", "etcd"}, proc.Release14: {"native", "etcd"},
+		proc.Release15: {"native", "etcd"},
 	} {
 		t.Run(release, func(t *testing.T) {
 			switch release {
 			case proc.Release05, proc.Release07, proc.Release08, proc.Release09, proc.Release10,
-				proc.Release11, proc.Release12, proc.Release13:
-				slow.Nightly(t) // releases 0.6 and 0.14 cover these formats and kinds of data
+				proc.Release11, proc.Release12, proc.Release13, proc.Release14:
+				slow.Nightly(t) // releases 0.6 and 0.15 cover these formats and kinds of data
 			}
 			t.Parallel()
 			dir := t.TempDir()

@@ -22,7 +22,7 @@ import (
 
 // TestReleasedExports: each backup file has the content that its release exported from it.
 func TestReleasedExports(t *testing.T) {
-	forEachRelease(t, proc.Release05, []string{proc.Release14}, exportsReleased)
+	forEachRelease(t, proc.Release05, []string{proc.Release15}, exportsReleased)
 }
 
 func exportsReleased(t *testing.T, release string) {
@@ -30,17 +30,20 @@ func exportsReleased(t *testing.T, release string) {
 	proc.ReleasedBackups(t, release, dir)
 	wantExport(t, dir, "file", "export")
 	wantExport(t, dir, "file", "details", "--details", "--absolute-times")
-	small := "formats/state-9-store-8"
-	if readExpected(t, dir).V11 != nil {
-		small = "formats/state-9-store-9"
+	switch want := readExpected(t, dir); {
+	case want.V16 != nil:
+		wantExport(t, dir, "formats/state-9-store-12", "formats/state-9-store-12", "--details")
+	case want.V11 != nil:
+		wantExport(t, dir, "formats/state-9-store-9", "formats/state-9-store-9")
+	default:
+		wantExport(t, dir, "formats/state-9-store-8", "formats/state-9-store-8")
 	}
-	wantExport(t, dir, small, small)
 }
 
 // TestReleasedImports: an empty cluster imports the exports of a release, and then has its data,
 // except for the fields that an export omits.
 func TestReleasedImports(t *testing.T) {
-	forEachRelease(t, proc.Release05, []string{proc.Release14}, importsReleased)
+	forEachRelease(t, proc.Release05, []string{proc.Release15}, importsReleased)
 }
 
 func importsReleased(t *testing.T, release string) {
@@ -87,6 +90,9 @@ func importsReleased(t *testing.T, release string) {
 		if want.V14 != nil {
 			want.V14.checkImported(t, n, false, lost)
 		}
+		if want.V16 != nil {
+			want.V16.checkImported(t, n, false, lost)
+		}
 	})
 	t.Run("details", func(t *testing.T) {
 		n := importAll(t, "details.jsonl")
@@ -121,6 +127,9 @@ func importsReleased(t *testing.T, release string) {
 		}
 		if want.V14 != nil {
 			want.V14.checkImported(t, n, true, neverExported)
+		}
+		if want.V16 != nil {
+			want.V16.checkImported(t, n, true, neverExported)
 		}
 	})
 }
@@ -245,8 +254,8 @@ func queueRow(t *testing.T, n *proc.Node, stack string) map[string]any {
 	return list.Queues[0]
 }
 
-// checkDates checks the keys and delayed jobs that were imported with an absolute time. A stored
-// TTL counts log time, so it ends late unless it was just imported.
+// checkDates checks the keys and delayed jobs that were imported with an absolute time. A TTL from
+// before cluster version 16 counts log time, so it ends late unless it was just imported.
 func (want *expectedV6) checkDates(t *testing.T, n *proc.Node, justImported bool) {
 	const tolerance = 10 * time.Minute
 	for _, d := range want.Dates {

@@ -62,7 +62,7 @@ func TestReleasedData01(t *testing.T) {
 // that its snapshots and logs held.
 func TestReleasedData(t *testing.T) {
 	sample := []string{
-		proc.Release02, proc.Release03, proc.Release04, proc.Release05, proc.Release06, proc.Release14,
+		proc.Release02, proc.Release03, proc.Release04, proc.Release05, proc.Release06, proc.Release15,
 	}
 	forEachRelease(t, proc.Release02, sample, opensReleased)
 }
@@ -85,7 +85,7 @@ func opensReleased(t *testing.T, release string) {
 }
 
 func TestReleasedBackups(t *testing.T) {
-	sample := []string{proc.Release03, proc.Release04, proc.Release14}
+	sample := []string{proc.Release03, proc.Release04, proc.Release15}
 	forEachRelease(t, proc.Release03, sample, restoresReleased)
 }
 

@@ -85,7 +85,7 @@ func wantCopyRefused(c *proc.Cluster, members []recordedMember) {
 }
 
 func TestReleasedMembers(t *testing.T) {
-	forEachRelease(t, proc.Release06, []string{proc.Release06, proc.Release14}, opensReleasedMembers)
+	forEachRelease(t, proc.Release06, []string{proc.Release06, proc.Release15}, opensReleasedMembers)
 }
 
 // opensReleasedMembers starts the nodes of a released cluster at new addresses. No member has
