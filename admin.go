@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Members returns the membership according to the leader. [Node.Status] has this node's own view.
@@ -56,4 +57,16 @@ func (n *Node) RemoveMember(ctx context.Context, id uint64) (client.Members, err
 // [Node.Members].
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) (client.Members, error) {
 	return n.calls.TransferLeadership(ctx, to)
+}
+
+// AcceptReplay accepts the state of an [App] whose nodes refuse calls, because their replay of the
+// log differs from the state that they had before (the warning states_differ). Any acknowledged
+// writes that this state lacks are then lost, so call it only at an operator's request, and never at
+// every start. A call at one node counts for all nodes.
+//
+// A node with other members first waits for 75 seconds, in case one of them has the earlier state.
+// So give ctx a deadline of three minutes. The error code is "nothing_to_accept" if a member has
+// that state, or if this node's replay does not differ. Other errors are those of [Node.Members].
+func (n *Node) AcceptReplay(ctx context.Context) error {
+	return n.calls.Write(ctx, application.AcceptReplayName, nil, nil)
 }

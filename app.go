@@ -179,10 +179,9 @@ func (a *App[S]) Snapshot(freeze func(*S) io.WriterTo, restore func(*S, io.Reade
 // results of all writes. A release that changes the hash, or is the first to call Hash or Snapshot,
 // must declare a new version: see [App.Upgrade] for the steps.
 //
-// A starting node also checks its replay against a recent comparison in its log. That check misses
-// the writes of the last minute before the stop, and skips a state in which a type other than
-// time.Time has AppendBinary. A program that embeds its node accepts a differing replay by calling
-// [Node.Write] with the operation "settings/accept-replay" and a nil input.
+// A starting node also checks its replay against the last comparison in its log, and refuses calls
+// if it differs; see [Node.AcceptReplay]. After a crash, that check misses the writes since that
+// comparison. It skips a state in which a type other than time.Time has AppendBinary.
 func (a *App[S]) Hash(of func(*S) uint64) {
 	var hash func(any) uint64
 	if of != nil {
@@ -194,8 +193,9 @@ func (a *App[S]) Hash(of func(*S) uint64) {
 // Go adds a worker, which runs in its own goroutine on every node. Workers perform side effects,
 // such as sending mail: a worker claims a job with one operation, does it, and records the outcome
 // with another. Its context is canceled when the node stops. If a worker returns an error before
-// that, the node stops, and [Node.Wait] returns the error. To work only on the leader, call
-// [Node.Lead] in the worker.
+// that, the node stops, and [Node.Wait] returns the error. But if the node's replay differs (see
+// [Node.AcceptReplay]), the worker runs again once the node serves calls. To work only on the
+// leader, call [Node.Lead] in the worker.
 func (a *App[S]) Go(worker func(context.Context, *Node) error) {
 	a.workers = append(a.workers, worker)
 }

@@ -164,7 +164,7 @@ func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.
 	})
 	for _, worker := range a.workers {
 		workers.Go(func() {
-			if err := worker(ctx, n); err != nil && ctx.Err() == nil {
+			if err := runWorker(ctx, n, instance, worker); err != nil && ctx.Err() == nil {
 				cancel(fmt.Errorf("a worker of %s: %w", instance.App.Name, err))
 			}
 		})
@@ -173,10 +173,34 @@ func (a *App[S]) runWorkers(ctx context.Context, n *Node, instance *application.
 	workers.Wait()
 	endBackground()
 	tasks.Wait()
+	if n.server.Node().Removal() == nil { // a removed node may keep running
+		n.server.Gateway().Drain()
+		instance.CompareAtStop(n.server.Node())
+	}
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
 	}
 	return nil
+}
+
+// runWorker runs a worker, and returns its error. A worker that fails while the node's replay
+// differs runs again once the node serves calls. Its error must not stop the node, because an
+// operator needs a running node to accept the replay, and a majority to take a backup.
+func runWorker(
+	ctx context.Context, n *Node, instance *application.Instance,
+	worker func(context.Context, *Node) error,
+) error {
+	for {
+		err := worker(ctx, n)
+		if err == nil || ctx.Err() != nil || !instance.ReplayDiffers() {
+			return err
+		}
+		n.server.Logger().Warn("a worker has failed while the node's replay differs; it runs again "+
+			"when the node serves calls", "error", err)
+		if !instance.AwaitValidState(ctx) {
+			return nil
+		}
+	}
 }
 
 // start starts a node with any state machine. It returns before the node has loaded its data.

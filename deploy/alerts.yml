@@ -145,8 +145,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} may have lost writes: the states of the service differ"
           runbook_url: docs/reference/monitoring.md#drystonestatesdiffer
-        #> An operation of a service is not deterministic, and acknowledged writes may be lost. **Do
-        #> not restart any node**, because the correct state may exist only in its memory. Follow
+        #> An operation of a service is not deterministic, or a release has changed it. **Do not
+        #> restart a node that serves**, because the correct state may exist only in its memory. Follow
         #> [the guide](docs/guides/service-upgrades.md#comparison-of-states).
 
       - alert: DrystoneRepaired

@@ -14,11 +14,13 @@ func newAcceptReplay(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use: "accept-replay", Short: "Accept the state of nodes whose replay differs",
 		Long: `If the replay of every node has given another state than the nodes had before, they
-serve that state, and keep the warning states_differ. This command accepts the
-state, along with any writes that it has lost, and ends the warning.
+refuse calls, and have the warning states_differ. This command accepts the new
+state, along with any writes that it has lost, and the nodes serve again. If a
+new release has caused the difference, a rollback of the program loses nothing.
 
-It is refused while a member may still have the earlier state.`,
-		Example: "  drystone settings accept-replay",
+The command is refused while a member has the earlier state. After their start,
+the nodes of a cluster wait for such a member for 75 seconds.`,
+		Example: "  drystone settings accept-replay --timeout 3m",
 		Args:    cli.ExactArgs(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {

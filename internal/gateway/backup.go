@@ -42,6 +42,9 @@ func (c *Call) AdmitBackup(ctx context.Context) (release func(), _ *Error) {
 		return nil, e
 	}
 	_, e = c.readAcknowledged(ctx, api.SettingsQuery)
+	if e == nil {
+		e = c.gateway.checkReplay() // a backup of a wrong state would replace a good one
+	}
 	if e == nil && c.gateway.config.Freeze == nil {
 		e = NewError(CodeNotFound, "This node does not make backups.")
 	}

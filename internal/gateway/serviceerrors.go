@@ -46,7 +46,7 @@ var serviceErrors = Table{{
 	Code: codeNothingToAccept, Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Nothing to accept",
 	Cause: "`settings accept-replay` reached a node whose replay does not differ, or another member " +
-		"may still have the recorded state.",
+		"still has the recorded state.",
 	Effect: NoEffect,
 	Next:   "Run `drystone status`, and follow the advice in the warning states_differ.",
 }, {

@@ -100,16 +100,40 @@ func (g *Gateway) complete(s *api.Status) {
 	}
 }
 
-// warnOfReplay warns if the replay of a service's log has given a wrong state.
+// warnOfReplay warns if the replay of a service's log has given a wrong state. Until the node knows
+// that, its health is not ok, so that a rolling restart does not go on to the next node.
 func warnOfReplay(s *api.Status) {
-	if s.ReplayWarning == "" {
+	var reason string
+	switch {
+	case s.IsCheckingReplay:
+		reason = "this node is checking its replay of its log"
+	case s.ReplayWarning != "":
+		reason = "this node's replay of its log has given a different state"
+		s.Warn(warning.StatesDiffer, s.ReplayWarning)
+	default:
 		return
 	}
-	s.Warn(warning.StatesDiffer, s.ReplayWarning)
 	if s.Health == api.HealthOK {
 		s.Health = api.HealthDegraded
-		s.Reason += "; this node's replay of its log has given a different state"
+		s.Reason += "; " + reason
 	}
+}
+
+// checkReplay returns an error if the replay of a service's log has given a wrong state, or if the
+// node has yet to find that out.
+func (g *Gateway) checkReplay() *Error {
+	status := g.Application().Status
+	if status == nil {
+		return nil
+	}
+	switch s := status(); {
+	case s.IsCheckingReplay:
+		return NewError(CodeBehind, "The node is checking its replay of its log.")
+	case s.ReplayWarning != "":
+		return NewError(api.CodeQuarantined, "The node's replay of its log has given a wrong state.").
+			Advise("Use another node. The warning states_differ in this node's status has the remedies.")
+	}
+	return nil
 }
 
 // warnOfRequestLimits warns if the cluster's settings allow requests that are too large for this
@@ -164,11 +188,7 @@ func (g *Gateway) CheckReady(ctx context.Context) *Error {
 		return Errorf(CodeBehind, "Node %d is waiting for cluster version %d, and has version %d. The "+
 			"leader is node %d.", s.NodeID, api.MinClusterVersion, s.ClusterVersion, s.LeaderID)
 	}
-	if status := g.Application().Status; status != nil && status().RefusesClients {
-		return Errorf(api.CodeQuarantined, "The replay of node %d's log has given a wrong state.",
-			s.NodeID)
-	}
-	return nil
+	return g.checkReplay()
 }
 
 // AwaitFresh waits for up to timeout until the node's state lags the leader's by at most maxStale,

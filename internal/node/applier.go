@@ -19,6 +19,8 @@ type applier struct {
 	traits    statemachine.Traits // of the machine
 	remeasure *time.Timer         // wakes the applier when a measurement is due
 
+	loadedIndex raft.Index // of the last entry that the log had at the start
+
 	encoder       encoderHealth
 	snapshotRetry *time.Timer   // wakes the applier when a failed snapshot is due again
 	emptyIndex    atomic.Uint64 // of the last snapshot that got no bytes, saved or not; 0: none

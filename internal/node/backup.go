@@ -52,6 +52,10 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 		State:   state,
 		Applied: func() uint64 { return n.point.Load().Point.Index },
 	})
+	if err := a.verify(); err != nil {
+		state.frozen <- wrongState{err}
+		return
+	}
 	frozen := a.State.SnapshotOnce()
 	if a.savedNothing() {
 		a.logEmpty("backup", at.Index)

@@ -48,7 +48,7 @@ func (a *applier) snapshotIfDue() {
 		a.traits.SetHeapTight(heap.Tight())
 	}
 	n.memory.with(func(s *memory) { measuring = s.gauge.Measuring() })
-	if measuring && heap.Tight() || at.Point.Index == 0 {
+	if measuring && heap.Tight() || at.Point.Index == 0 || a.awaitsVerdict(space) {
 		return
 	}
 	a.snapshots.with(func(s *host.Snapshots) {
@@ -63,6 +63,10 @@ func (a *applier) snapshotIfDue() {
 		return
 	}
 	a.flush()
+	if a.verify() != nil {
+		a.skipSnapshot(space)
+		return
+	}
 	meta, frozen, err := a.FreezeLocal()
 	if err != nil {
 		n.fail(err)

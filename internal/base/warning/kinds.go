@@ -150,7 +150,7 @@ var (
 		"A service's [upgrade function](../guides/service-upgrades.md) panicked, and was rolled back")
 	StatesDiffer = declare("states_differ", urgent,
 		"No majority of a service's nodes has the same state, or the node's "+
-			"[replay differs](../guides/service-upgrades.md#comparison-of-states)")
+			"[replay differs](../guides/service-upgrades.md#a-replay-that-differs)")
 	SnapshotFailing = declare("snapshot_failing", urgent,
 		"A service's own encoder [cannot write its state]"+
 			"(service-reference.md#a-state-that-cannot-be-saved), so the log grows")

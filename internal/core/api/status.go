@@ -112,8 +112,8 @@ type Application struct {
 
 	Advice string `json:"-"` // for the developers; it becomes an advisory warning
 
-	ReplayWarning  string `json:"-"` // set if the node's replay differs from a recorded comparison
-	RefusesClients bool   `json:"-"` // because of that, the node is not ready
+	ReplayWarning    string `json:"-"` // set if the node's replay differs from a recorded comparison
+	IsCheckingReplay bool   `json:"-"` // the node has yet to find out whether it does
 }
 
 // Warn adds a warning to Warnings, and its message to Warning.

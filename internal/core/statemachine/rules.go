@@ -26,10 +26,10 @@ type Rules struct {
 	MachineChecksQuota bool // the machine checks the quota, by the effect of a command
 
 	// Services.
-	CommandLists       bool // a request can be an api.CommandList
-	ExactEncoding      bool // services encode and hash their state in package exact's newer format
-	ComparesOnlyVoters bool // non-voters do not count when the states of replicas are compared
-	ReplayVerdicts     bool // a snapshot marks a state that contradicts a recorded comparison
+	CommandLists        bool // a request can be an api.CommandList
+	ExactEncoding       bool // services encode and hash their state in package exact's newer format
+	ComparesOnlyVoters  bool // non-voters do not count when the states of replicas are compared
+	RestoreKeepsVerdict bool // a restore does not accept a state whose replay differs
 }
 
 // setVersion sets the cluster version, and chooses its rules.

@@ -80,6 +80,9 @@ type Traits struct {
 	// write it. The node cannot tell which, so it postpones that snapshot. Any goroutine may call
 	// SavedNothing.
 	SavedNothing func() bool
+	// Verify returns an error if the machine's replay of the log has given a wrong state. The node
+	// calls it before each snapshot and full backup, and then saves neither.
+	Verify func() error
 	// Discard drops the data. Restore is called next.
 	Discard func()
 	// Builtin means that the machine runs no user code, and so never blocks indefinitely. The

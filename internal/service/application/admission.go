@@ -39,14 +39,14 @@ func (i *Instance) admitFunc(o *Operation) func([]byte, operation.Ask) *operatio
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
-		if refused := i.replay.refuseCall(); refused != nil || o.Read {
+		if refused := i.verdict().refuseCall(); refused != nil || o.Read {
 			return refused
 		}
 		if refused := i.panics.refuseWrite(); refused != nil || i.isFullySupported(o.Name) {
 			return refused
 		}
 		support := ask(append([]byte{kindSupport}, command...))
-		return cmp.Or(i.replay.refuseCall(), refuseUnsupported(support))
+		return cmp.Or(i.verdict().refuseCall(), refuseUnsupported(support))
 	}
 }
 

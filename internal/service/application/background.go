@@ -35,11 +35,11 @@ const (
 // data.
 func (i *Instance) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
-	wg.Go(func() { i.reportLoop(ctx, n) })
+	wg.Go(func() { i.reportLoop(ctx, verifiedNode{n, i}) })
 	awaitCatchUp(ctx, n)
 	// A snapshot from the leader, or an operator's acceptance, can change the verdict on the replay.
 	for ctx.Err() == nil {
-		if i.replay.differs() {
+		if i.ReplayDiffers() {
 			i.probeMembers(ctx, n)
 		} else {
 			i.compareLoop(ctx, n)
@@ -109,56 +109,70 @@ func trySubmit(ctx context.Context, n Node, command []byte) (done bool) {
 	return result.Outcome == api.Applied
 }
 
-// compareLoop takes part in the periodic comparisons of the nodes' states: for each one, it appends
-// the hash of this node's state to the log. While the node is the leader, it also starts the
-// comparisons. A single node does so too, because its next replay is checked against them.
+// compareLoop takes part in the comparisons of the nodes' states: for each one, it appends the hash
+// of this node's state to the log. It does so at once, because the node that has started the
+// comparison may be waiting to stop. While the node is the leader, it also starts a comparison in
+// each interval. A single node does so too, because its next replay is checked against them.
 // compareLoop returns when ctx is canceled, or the node's replay is known to differ.
 func (i *Instance) compareLoop(ctx context.Context, n Node) {
-	interval := i.App.CompareInterval
-	schedule := comparisonSchedule{interval: interval}
-	// A node checks twice in each interval. With one check, a follower whose timer is in phase with
-	// the leader's would always report just after the next comparison has begun.
-	ticker := time.NewTicker(interval / 2)
+	// Each tick retries a report that has failed, and every second tick may start a comparison.
+	ticker := time.NewTicker(i.App.CompareInterval / 2)
 	defer ticker.Stop()
-	for tick := 1; !i.replay.differs(); tick++ {
+	for ticks := 0; !i.ReplayDiffers(); {
+		isTick := false
 		select {
 		case <-ctx.Done():
 			return
+		case <-i.comparisonChanged:
 		case <-ticker.C:
+			isTick = true
+			ticks++
 		}
-		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		status, _ := n.Status(ctx, 0)
-		submit := func(r hashReport) {
-			n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: r.command()})
-		}
-		c := queryComparison(ctx, n, min(interval/4, time.Second))
-		if _, reported := c.Told[status.NodeID]; c.Hash != 0 && !reported {
-			submit(hashReport{status.NodeID, c.At, c.Hash})
-		}
-		schedule.observe(c, time.Now())
-		if status.LeaderID == status.NodeID && tick%2 == 0 {
-			if start, isDue := schedule.next(c, len(status.Members), time.Now()); isDue {
-				submit(start)
+		c := reportHash(ctx, n, status.NodeID)
+		i.schedule.observe(c, time.Now())
+		if isTick && ticks%2 == 0 && status.LeaderID == status.NodeID {
+			if start, isDue := i.schedule.next(c, len(status.Members), time.Now()); isDue {
+				submitOnce(ctx, n, start)
 			}
 		}
-		cancel()
 	}
 }
 
+// wakeComparisons lets the goroutine that takes part in comparisons read the current one again.
+func (i *Instance) wakeComparisons() {
+	select {
+	case i.comparisonChanged <- struct{}{}:
+	default:
+	}
+}
+
+// reportHash appends this node's hash for the current comparison to the log, if that hash is ready
+// and the log lacks it. It returns the progress of the comparison before that report.
+func reportHash(ctx context.Context, n Node, node uint64) comparisonStatus {
+	c := queryComparison(ctx, n)
+	if _, hasReported := c.Told[node]; c.Hash != 0 && !hasReported {
+		submitOnce(ctx, n, hashReport{node, c.At, c.Hash})
+	}
+	return c
+}
+
+// submitOnce makes one attempt to append a hashReport to the log, and reports whether it succeeded.
+func submitOnce(ctx context.Context, n Node, r hashReport) bool {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	result, _ := n.Do(ctx, api.Request{Kind: api.MachineCommand, Command: r.command()})
+	return result.Outcome == api.Applied
+}
+
 // queryComparison asks this node's state machine for the progress of the current comparison of the
-// nodes' states. If this node is still hashing its state, queryComparison asks once more after
-// delay. It returns the zero value if a query fails.
-func queryComparison(ctx context.Context, n Node, delay time.Duration) (c comparisonStatus) {
-	for range 2 {
-		result := n.Query(ctx, []byte{kindComparison}, api.ReadOptions{Consistency: api.Stale})
-		c = comparisonStatus{}
-		if result.Code != "" || comparisonStatusType.Decode(result.Reply, &c) != nil {
-			return comparisonStatus{}
-		}
-		if c.At == 0 || c.Hash != 0 {
-			return c
-		}
-		ctxtime.Sleep(ctx, delay)
+// nodes' states. It returns the zero value if the query fails.
+func queryComparison(ctx context.Context, n Node) (c comparisonStatus) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	result := n.Query(ctx, []byte{kindComparison}, api.ReadOptions{Consistency: api.Stale})
+	if result.Code != "" || comparisonStatusType.Decode(result.Reply, &c) != nil {
+		return comparisonStatus{}
 	}
 	return c
 }

@@ -55,11 +55,12 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if hashReportType.Decode(command[1:], &report) != nil {
 		return nil
 	}
+	m.instance.wakeComparisons()
 	if report == (hashReport{}) || report == compareResults && ctx.Rules().ExactEncoding {
 		m.startComparison(ctx, report == compareResults)
 		return nil
 	}
-	m.instance.replay.reports.Add(1)
+	m.instance.advanceVerdict(replayEvent{kind: memberAnswered})
 	c := &m.Compared
 	if report.At != c.At {
 		return nil // the report belongs to an earlier comparison
@@ -87,11 +88,11 @@ func (m *Machine) compare(ctx *statemachine.Context, command []byte) error {
 	if majority && own == 0 {
 		m.recordMajority(commonest)
 	}
-	if !majority || own == 0 || own == commonest || m.instance.replay.differs() {
+	if !majority || own == 0 || own == commonest || m.instance.ReplayDiffers() {
 		return nil
 	}
 	if m.isCheckingReplay() {
-		m.instance.replay.differsAt.CompareAndSwap(0, c.At)
+		m.instance.advanceVerdict(replayEvent{hashDiffered, c.At})
 		return nil
 	}
 	return fmt.Errorf("this node's state has diverged from the majority, at or before write %d of "+
@@ -112,7 +113,7 @@ func (m *Machine) startComparison(ctx *statemachine.Context, onlyResults bool) {
 		// A member may run drystone 0.2, which restores and hashes some states differently. So this
 		// node computes no hash. Otherwise old and new nodes could wrongly find that they have
 		// diverged, and stop.
-	case m.instance.replay.differs():
+	case m.instance.ReplayDiffers():
 		// This node reports no hash; see replaycheck.go.
 	case !m.Members.sameVersion(ctx.Members):
 		// The members run different releases, which may hash or save the state differently. Compare
@@ -207,8 +208,12 @@ func (m *Machine) comparisonStatus() comparisonStatus {
 	}
 	if s := m.stateHash; s != nil {
 		if s.state != nil {
-			go s.compute(s.state)
+			state := s.state
 			s.state = nil
+			go func() {
+				s.compute(state)
+				m.instance.wakeComparisons()
+			}()
 		}
 		status.Hashing = !s.ended.Load()
 		status.Took = time.Duration(s.took.Load())

@@ -141,7 +141,7 @@ func TestReplayedResultsThatDifferStopNoNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if m.instance.replay.refuseCall() == nil {
+	if m.instance.verdict().refuseCall() == nil {
 		t.Error("the node serves a state that differs")
 	}
 }
@@ -161,7 +161,7 @@ func TestComparisonCountsOnlyVoters(t *testing.T) {
 		m, do, ctx := shopAt(c.version)
 		do("buy")
 		ctx.Members, ctx.Voters = []uint64{1, 2, 3, 4, 5, 6, 7}, []uint64{1, 2, 3}
-		m.replayed.hasEnded = true
+		m.instance.advanceVerdict(replayEvent{kind: caughtUp})
 		m.Apply(ctx, compareResults.command())
 		var differs error
 		for _, node := range c.others {

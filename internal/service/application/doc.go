@@ -35,7 +35,8 @@
 // The leader periodically starts a comparison, in which each node reports the hash of its state at
 // one log position. A node that differs from the majority stops (comparison.go). A large state is
 // compared less often (schedule.go). A node that starts also checks its replay against the last
-// comparison in its log (replaycheck.go).
+// comparison in its log (replaycheck.go, replayverdict.go), so a node that stops records one more
+// (stopcomparison.go).
 //
 // A state machine cannot append to the log itself. Instance.Run appends the release announcements,
 // panic reports and state hashes for it, through the small interface Node (background.go).

@@ -29,7 +29,10 @@ type Instance struct {
 	supportedIn sync.Map
 
 	panics panicQueue // steps that panicked on this node, and are not reported yet
-	replay replayVerdict
+
+	replay            atomic.Pointer[replayVerdict] // see advanceVerdict
+	comparisonChanged chan struct{}                 // see wakeComparisons
+	schedule          comparisonSchedule            // belongs to Run, and then to CompareAtStop
 
 	refusals *refusalCheck // nil unless CheckRefusals was called
 }
@@ -40,7 +43,12 @@ func (a *App) NewInstance() *Instance {
 	if a.stateErr != nil && a.Freeze == nil {
 		panic("drystone: " + a.stateErr.Error())
 	}
-	i := &Instance{App: a, panics: panicQueue{added: make(chan struct{}, 1)}}
+	i := &Instance{
+		App: a, panics: panicQueue{added: make(chan struct{}, 1)},
+		comparisonChanged: make(chan struct{}, 1),
+		schedule:          comparisonSchedule{interval: a.CompareInterval},
+	}
+	i.replay.Store(new(replayVerdict))
 	i.mismatch.Store("")
 	i.advice.Store("")
 	return i
@@ -58,10 +66,11 @@ func (i *Instance) newMachine(log *slog.Logger) *Machine {
 
 // Status returns the application's part of the node's status.
 func (i *Instance) Status() api.Application {
+	verdict := i.verdict()
 	return api.Application{
 		State: int(i.version.Load()), Program: i.App.Version(), Lacks: i.mismatch.Load().(string),
 		Held: i.held.Load(), Advice: i.advice.Load().(string),
-		ReplayWarning: i.replay.formatWarning(), RefusesClients: i.replay.refusesClients(),
+		ReplayWarning: verdict.formatWarning(), IsCheckingReplay: verdict.state == replayUnchecked,
 	}
 }
 

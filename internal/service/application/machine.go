@@ -25,7 +25,7 @@ type Machine struct {
 	restoredHash uint64               // hash from the restored snapshot; 0 once the state changes
 	stateHash    *stateHash           // background hash for a state comparison; may be nil
 	lastCopy     timedCopy            // the last copy of the state for a comparison
-	replayed     replayCheck          // compares the replay at startup with a recorded comparison
+	recorded     *recordedComparison  // against which the replay is yet to be checked; may be nil
 	undo         undoLog              // for the rollback after a panic
 	prescanned   map[panicReport]bool // panic reports in log entries that are not applied yet
 	heapTight    bool                 // see SetHeapTight
@@ -76,7 +76,7 @@ func (m *Machine) Traits() statemachine.Traits {
 
 		MustWait: m.MustWait, Warnings: m.Warnings,
 		Understands: m.Understands, Lacks: m.Lacks, Succeed: m.Succeed, Recognizes: m.Recognizes,
-		Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard,
+		Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard, Verify: m.Verify,
 	}
 }
 
@@ -98,6 +98,10 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.
 		// cause another one.
 		return statemachine.Outcome{Reply: reply}
 	}
+	if kindOf(command) == kindAccept {
+		// The rollback after a panic must not judge the comparisons before the acceptance again.
+		m.DropCheckpoint()
+	}
 	m.updateVersion(ctx)
 	m.tryTimer(ctx)
 	m.publishStatus()
@@ -110,7 +114,6 @@ func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []by
 	m.Op++
 	m.restoredHash = 0
 	m.Exact = m.Exact || ctx.Rules().ExactEncoding
-	m.replayed.marksSnapshots = ctx.Rules().ReplayVerdicts
 	switch kind {
 	case stepCommand:
 		reply = m.runCommand(ctx, command)
@@ -149,7 +152,7 @@ func (m *Machine) runCommand(ctx *statemachine.Context, command []byte) (reply [
 	case command[0] == kindHold:
 		reply = m.Members.setHold(command[1:])
 	case command[0] == kindAccept:
-		reply = m.acceptReplay(ctx)
+		reply = m.acceptReplay()
 	default:
 		reply = m.Members.record(command[1:])
 	}
@@ -203,6 +206,7 @@ func (m *Machine) Query(ctx *statemachine.Context, query []byte) statemachine.Ou
 }
 
 func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
+	m.checkReplay() // a query precedes the node's first write, report and announcement
 	if report, ok := decodePanicReport(query); ok {
 		return codec.AppendBool(nil, m.Panics.has(report))
 	}
@@ -210,12 +214,10 @@ func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
 	case kindAnnounce:
 		return codec.AppendBool(nil, m.Members.has(query[1:]))
 	case kindComparison:
-		m.checkReplay()
-		m.replayed.hasEnded = true
+		m.instance.advanceVerdict(replayEvent{kind: caughtUp})
 		status := m.comparisonStatus()
 		return comparisonStatusType.Append(nil, &status)
 	case kindSupport:
-		m.checkReplay() // this query precedes the node's first write
 		return m.querySupport(ctx.Members, query[1:])
 	case kindNewer:
 		return m.newerMembers(ctx.Members, query[1:])
@@ -223,8 +225,7 @@ func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
 		started := m.Members.Common > 0
 		return codec.AppendBool(nil, started && slices.Equal(m.Members.Counted, ctx.Members))
 	}
-	m.checkReplay()
-	if refused := m.instance.replay.refuseCall(); refused != nil {
+	if refused := m.instance.verdict().refuseCall(); refused != nil {
 		return refusalReply(refused)
 	}
 	if refused := m.refuseEarlyRead(query); refused != nil {

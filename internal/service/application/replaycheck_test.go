@@ -2,7 +2,6 @@ package application
 
 import (
 	"context"
-	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,26 +21,34 @@ func replayDifferently(version uint64) (*Machine, *statemachine.Context) {
 	return m, ctx
 }
 
-// Release 0.14 cannot read the mark, so a held cluster must not write it.
-func TestReplayMarkInSnapshot(t *testing.T) {
+func TestReplayThatDiffersFailsVerification(t *testing.T) {
+	m, ctx := replayDifferently(api.ClusterVersion)
+	if m.Verify() == nil {
+		t.Fatal("the wrong state may be saved")
+	}
+	ctx.Op++
+	m.Apply(ctx, []byte{kindAccept})
+	if err := m.Verify(); err != nil {
+		t.Errorf("the accepted state may not be saved: %v", err)
+	}
+}
+
+// A restored cluster begins with a snapshot of the replayed data.
+func TestReplayMarkInRestoredCluster(t *testing.T) {
 	for version, want := range map[uint64]bool{
-		api.ReplayVerdictsSince - 1: false, api.ReplayVerdictsSince: true,
+		api.RestoreKeepsVerdictSince - 1: false, api.RestoreKeepsVerdictSince: true,
 	} {
-		m, _ := replayDifferently(version)
-		if _, err := m.Snapshot().WriteTo(io.Discard); (err == nil) != want {
-			t.Errorf("version %d: beside a correct member, a snapshot returns %v", version, err)
-		}
-		m.instance.replay.lostAt.Store(m.instance.replay.differsAt.Load())
+		m, ctx := replayDifferently(version)
 		restored := m.app.NewMachine()
 		if err := restored.Restore(snapshotOf(t, m)); err != nil {
 			t.Fatal(err)
 		}
-		again := m.app.NewMachine()
-		if err := again.Restore(snapshotOf(t, restored)); err != nil {
-			t.Fatal(err)
+		if !restored.instance.ReplayDiffers() {
+			t.Errorf("version %d: the snapshot has no mark", version)
 		}
-		if got := again.instance.replay.differs(); got != want {
-			t.Errorf("version %d: the restored state is marked: %v", version, got)
+		restored.Succeed(ctx)
+		if got := restored.instance.ReplayDiffers(); got != want {
+			t.Errorf("version %d: the new cluster's state is marked: %v", version, got)
 		}
 	}
 }
@@ -51,8 +58,24 @@ func TestReplayMarkEndsWithCorrectSnapshot(t *testing.T) {
 	m, _ := replayDifferently(api.ClusterVersion)
 	m.checkReplay()
 	correct, _, _ := shopAt(api.ClusterVersion)
-	if err := m.Restore(snapshotOf(t, correct)); err != nil || m.instance.replay.differs() {
-		t.Errorf("the restore returns %v, and the warning is %q", err, m.instance.replay.formatWarning())
+	if err := m.Restore(snapshotOf(t, correct)); err != nil || m.instance.ReplayDiffers() {
+		t.Errorf("the restore returns %v, and the verdict is %v", err, m.instance.verdict())
+	}
+}
+
+// The rollback after a panic replays the steps since the last checkpoint, which must not include
+// the comparison that an operator has overruled.
+func TestReplayStaysAcceptedAfterPanic(t *testing.T) {
+	m, do, ctx := shopAt(api.ClusterVersion)
+	do("buy")
+	m.Apply(ctx, compareResults.command())
+	m.Apply(ctx, hashReport{2, ctx.Op, 7}.command())
+	m.Apply(ctx, hashReport{3, ctx.Op, 7}.command())
+	m.Query(ctx, []byte{kindComparison})
+	m.Apply(ctx, []byte{kindAccept})
+	do("panic")
+	if v := m.instance.verdict(); v.state != replayPassed || m.fatal != nil {
+		t.Errorf("the verdict is %v, and the node stops with %v", v, m.fatal)
 	}
 }
 

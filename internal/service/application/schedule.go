@@ -9,8 +9,7 @@ const (
 	hashPauseFactor = 100
 
 	// reportIntervals is how many intervals the leader waits for the hashes of a large state, because
-	// the next comparison makes late reports worthless. A node begins to hash within one interval,
-	// and may report in the next. A member that is down never reports.
+	// the next comparison makes late reports worthless. A member that is down never reports.
 	reportIntervals = 3
 )
 
@@ -67,4 +66,12 @@ func (s *comparisonSchedule) next(c comparisonStatus, members int, now time.Time
 		return compareResults, true
 	}
 	return hashReport{}, false
+}
+
+// atStop returns the command that starts a comparison when the node is about to stop.
+func (s *comparisonSchedule) atStop(c comparisonStatus) hashReport {
+	if c.Tight || max(s.took, c.Took) >= stopComparisonTimeout/2 {
+		return compareResults
+	}
+	return hashReport{}
 }

@@ -33,7 +33,7 @@ func (m *Machine) SetHeapTight(tight bool) {
 		m.stateHash = nil
 	}
 	if tight {
-		m.replayed.own = nil
+		m.recorded = nil
 	}
 }
 

@@ -42,11 +42,7 @@ type snapshot struct {
 // while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
-	mark, err := m.snapshotMark()
-	if err != nil {
-		return &snapshot{state: failedView{err}}
-	}
-	h.ReplayDiffersAt = mark
+	h.ReplayDiffersAt = m.snapshotMark()
 	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
 }
 
@@ -84,7 +80,7 @@ func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 // Discard drops the state ahead of a Restore.
 func (m *Machine) Discard() {
 	m.state, m.undo, m.stateHash = m.app.newState(), undoLog{}, nil
-	m.replayed.own = nil
+	m.recorded = nil
 	m.collectIfTight()
 }
 
@@ -131,7 +127,8 @@ func (m *Machine) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
 	m.restoredHash, m.stateHash = h.Hash, nil
-	m.restoreMark(h.ReplayDiffersAt)
+	m.recorded = nil
+	m.instance.advanceVerdict(replayEvent{snapshotRestored, h.ReplayDiffersAt})
 	m.logSplit(false)
 	m.instance.epoch.Add(1)
 	m.publishStatus()

@@ -14,9 +14,10 @@ func (m *Machine) Succeed(ctx *statemachine.Context) []statemachine.Offer {
 	m.Op = ctx.Rules().RestoredOp(m.Op, ctx.Op)
 	m.Members.Told, m.Members.Counted, m.Members.Lacks = nil, nil, ""
 	m.Compared, m.stateHash, m.restoredHash = comparison{Writes: 1}, nil, 0
-	// By restoring this state, the operator has accepted it.
-	m.replayed.own = nil
-	m.instance.replay.differsAt.Store(0)
+	m.recorded = nil
+	if !ctx.Rules().RestoreKeepsVerdict {
+		m.instance.advanceVerdict(replayEvent{kind: stateAccepted})
+	}
 	m.undo = undoLog{} // a rollback after a panic must not undo these changes
 	m.instance.epoch.Add(1)
 	m.publishStatus()
