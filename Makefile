@@ -112,7 +112,7 @@ NEWEST_GO ?= go$(shell $(GO) list -m -f '{{.Version}}' go@latest)
 old-json: # compare the pinned JSON with the encoder of Go 1.26, which later releases still include
 	GOEXPERIMENT=nojsonv2 $(GO) test ./internal/base/stablejson
 	@# Only these files of jsonvalue reach the log or its hash. Reading an input needs json/v2.
-	cd internal/base/jsonvalue && GOEXPERIMENT=nojsonv2 $(GO) test write.go text.go shape.go \
+	cd internal/base/jsonvalue && GOEXPERIMENT=nojsonv2 $(GO) test write.go text.go shape.go methods.go \
 		split.go forms.go sparse.go duration.go time.go write_test.go split_test.go
 
 newest-go: old-json ## go test ./... and the framework's tests with the newest Go; NEWEST_GO=go1.27.3

@@ -38,12 +38,17 @@ import (
 //   - A time.Time is a string such as "2030-12-31T19:30+01:00", in UTC if it has no zone.
 //   - A json.RawMessage is any JSON. In a flag or URL parameter, a word that is not valid JSON
 //     becomes a string.
+//   - A type may encode and decode itself with the methods that encoding/json calls, such as
+//     MarshalJSONTo and UnmarshalJSONFrom. They must be deterministic. [Operation.Call] fails if a
+//     type has a method for only one direction, and would therefore misread its value.
 //
 // The JSON of an input may have 6 times the setting max-value-bytes plus 64 KiB, about 6 MiB by
 // default. Single fields have no limit of their own. If a result is not valid UTF-8 or has no JSON
 // encoding, like NaN, a read fails, and a write is rolled back as if it had panicked.
 type Operation[In, Out any] struct {
 	declared *application.Operation
+
+	inputCheck, resultCheck jsonvalue.RoundTripCheck
 }
 
 // None is the type of an absent input or result. Its value is nil.
@@ -148,6 +153,9 @@ func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (o
 		call = through.Read
 	}
 	input, err := jsonvalue.WriteInput(&in)
+	if err == nil {
+		err = o.inputCheck.Sent(&in)
+	}
 	if err != nil {
 		return out, &Error{
 			Status: 400, Code: "bad_request", Title: "The input cannot be sent", Next: "Fix the input.",
@@ -155,17 +163,27 @@ func (o *Operation[In, Out]) Call(ctx context.Context, through Caller, in In) (o
 			Outcome: client.OutcomeNotApplied, RetrySafe: true,
 		}
 	}
-	var r result[Out]
+	r := result[Out]{check: o.resultCheck}
 	err = call(ctx, o.Name(), json.RawMessage(input), &r)
 	return r.value, err
 }
 
 // result decodes an operation's result from a node's JSON, in which a time.Duration is a string.
-type result[Out any] struct{ value Out }
+type result[Out any] struct {
+	value Out
+	check jsonvalue.RoundTripCheck
+}
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *result[Out]) UnmarshalJSON(data []byte) error {
-	return jsonvalue.ReadResult(data, &r.value)
+	if err := jsonvalue.ReadResult(data, &r.value); err != nil {
+		return err
+	}
+	if err := r.check.Received(&r.value); err != nil {
+		r.value = *new(Out)
+		return err
+	}
+	return nil
 }
 
 // declare checks an operation and adds it to a. ready is nil if its calls never block.
@@ -187,7 +205,7 @@ func declare[S, In, Out any](
 	}
 	mustHaveJSON("the input of "+name, new(In))
 	mustHaveJSON("the result of "+name, new(Out))
-	jsonvalue.Schema(o.In) // panics if an example tag is invalid
+	jsonvalue.InputSchema(o.In) // panics if an example tag is invalid
 	o.Refuse = newRefusal
 	o.Do = func(s any, c application.Context, in any) (any, *operation.Refusal) {
 		out, err := do(s.(*S), newContext(c), *in.(*In))
@@ -197,7 +215,11 @@ func declare[S, In, Out any](
 		o.Ready = func(s, in any) bool { return ready(s.(*S), *in.(*In)) }
 	}
 	app.Operations = append(app.Operations, o)
-	return &Operation[In, Out]{declared: o}
+	return &Operation[In, Out]{
+		declared:    o,
+		inputCheck:  jsonvalue.NewRoundTripCheck(stablejson.Input, o.In),
+		resultCheck: jsonvalue.NewRoundTripCheck(stablejson.Current, o.Out),
+	}
 }
 
 // mustHaveJSON panics if the type that zero points to cannot be encoded as JSON and decoded again,
@@ -207,7 +229,7 @@ func mustHaveJSON(subject string, zero any) {
 	var unsupported *json.UnsupportedTypeError
 	func() {
 		defer func() { _ = recover() }() // a MarshalJSON method may panic on the zero value
-		_, err := stablejson.Marshal(zero)
+		_, err := stablejson.Current.Marshal(zero)
 		errors.As(err, &unsupported)
 	}()
 	if unsupported != nil {

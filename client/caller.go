@@ -3,10 +3,11 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 )
 
 // CallOptions are the options of a Caller.
@@ -109,9 +110,7 @@ func named(method, operation string, in any) (k call, unfit error) {
 		return k, nil
 	}
 	var text bytes.Buffer
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)
-	err := e.Encode(in)
+	err := jsonvalue.WriteStandard(&text, in)
 	if err == nil {
 		err = checkStrings(text.Bytes(), in)
 	}

@@ -2,12 +2,12 @@ package client
 
 import (
 	"bytes"
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // checkStoredData refuses a job whose JSON has no data, such as {} or [{},{}], because the job has
@@ -50,16 +50,13 @@ func findLostStruct(v reflect.Value) reflect.Type {
 	return nil
 }
 
-// hasMarshaler reports whether the encoder calls a method of v. It finds a method with a pointer
-// receiver only if v is addressable.
+// hasMarshaler reports whether the encoder calls a method of v.
 func hasMarshaler(v reflect.Value) bool {
-	t := v.Type()
-	if v.CanAddr() && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
-		t = reflect.PointerTo(t)
+	if !v.CanInterface() {
+		return false
 	}
-	_, hasMethodOfV2 := t.MethodByName("MarshalJSONTo") // encoding/json calls it too
-	return hasMethodOfV2 || t.Implements(reflect.TypeFor[json.Marshaler]()) ||
-		t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	_, form, _ := stablejson.Current.OwnEncoding(v) // the encoder has already accepted v
+	return form != stablejson.NoForm
 }
 
 // scanFields reports whether a struct has a field that JSON can store, and whether it has an

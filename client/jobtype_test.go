@@ -50,13 +50,14 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 		hidden{order: 1}, &hidden{1}, new(&hidden{1}), struct{ hidden }{hidden{1}},
 		struct{ *Hidden }{&Hidden{order: 1}}, skipping{order: 1}, loop, decodedByHand{"a"},
 		[]hidden{{}, {1}}, [1][]any{{&hidden{1}}}, errors.New("a"),
-		*big.NewInt(1), // within an interface, its methods are out of the encoder's reach
+		encodedAsEmpty{1}, // within an interface, its method is out of the encoder's reach
 	}
 	accepted := []any{
 		nil, struct{}{}, struct{ _ int }{}, hidden{}, (*hidden)(nil), []hidden{{}}, []hidden{},
 		struct{ *Hidden }{}, struct{ *Hidden }{&Hidden{}}, visible{}, partial{order: 1},
 		skipping{Cache: "a", visible: visible{1}}, tagged{1, hidden{}}, &encodedAsEmpty{cache: 1},
-		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), "{}", map[string]int{},
+		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), *big.NewInt(1), "{}",
+		map[string]int{},
 	}
 	jobs := NewJobs[any](nil, "jobs")
 	for _, value := range refused {
@@ -90,5 +91,26 @@ func TestJobTypeIsCheckedBeforeAnyRequest(t *testing.T) {
 	}
 	if sent := n.requests(); len(sent) > 0 {
 		t.Errorf("the node has received %v", sent)
+	}
+}
+
+// pointerEncoded has its methods only through a pointer, which package json lacks within a map.
+type pointerEncoded struct{ text string }
+
+func (p *pointerEncoded) AppendText(b []byte) ([]byte, error) { return append(b, p.text...), nil }
+
+func (p *pointerEncoded) UnmarshalText(text []byte) error {
+	p.text = string(text)
+	return nil
+}
+
+func TestJobEncodingCallsPointerMethods(t *testing.T) {
+	for want, job := range map[string]any{
+		`"a"`:       pointerEncoded{"a"},
+		`{"a":"<"}`: map[pointerEncoded]pointerEncoded{{"a"}: {"<"}},
+	} {
+		if got, err := new(jobEncoder[any]).encode(job); string(got) != want || err != nil {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
 	}
 }

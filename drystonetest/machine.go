@@ -12,6 +12,7 @@ import (
 	"github.com/drystone-store/drystone"
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 	"github.com/drystone-store/drystone/internal/service/application"
 )
@@ -103,7 +104,7 @@ func (m *Machine[S]) call(name string, read bool, in, out any) error {
 	input := reflect.New(o.In).Interface()
 	text, err := jsonvalue.Plain(in)
 	if err == nil {
-		err = jsonvalue.CheckStrings(text, in)
+		err = jsonvalue.CheckStrings(stablejson.Current, text, in)
 	}
 	if err == nil {
 		err = jsonvalue.Read(text, input)

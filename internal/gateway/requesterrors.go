@@ -171,7 +171,8 @@ var requestErrors = Table{{
 	Code: codeResultsWithheld, Statuses: []int{409}, Outcomes: []Outcome{Applied},
 	Title: "Applied, but the results exceed 32 MiB",
 	Cause: "The results exceed 32 MiB. This can happen with Log.ProposeBatch, or with a " +
-		"transaction before cluster version 4.",
+		"transaction before cluster version 4. Before cluster version 17, a service also withholds " +
+		"a result whose JSON would be wrong.",
 	Effect: "All commands or steps were applied, but the results are not returned.",
 	Next:   "Do not retry it. Read the values with several smaller requests.",
 }, {

@@ -103,8 +103,30 @@ func (c *Call) formatResult() *Error {
 	if refused != nil {
 		return refusalError(refused)
 	}
+	var e *Error
+	if !c.Operation.Read {
+		result, e = correctResult(c.Operation, c.Result.Op, result)
+	}
 	c.Result.JSON = result
-	return nil
+	return e
+}
+
+// correctResult returns the JSON that the caller of a write receives for its stored result.
+func correctResult(write *operation.Description, op uint64, stored []byte) ([]byte, *Error) {
+	if write.CorrectResult == nil {
+		return stored, nil
+	}
+	corrected, err := write.CorrectResult(op)
+	if err != nil {
+		e := ResultsWithheld("The write was applied, but its result cannot be sent: " +
+			err.Error() + ".")
+		e.Title = "Applied, but the result cannot be sent"
+		return nil, e.Advise("Do not retry it. Use a read to find out its effect.")
+	}
+	if corrected == nil {
+		return stored, nil
+	}
+	return corrected, nil
 }
 
 // FormatStored converts a stored reply from the deduplication table to the JSON result or the error
@@ -117,7 +139,9 @@ func (a *Application) FormatStored(r api.Result) (result []byte, refused *Error,
 	// service share one reply format, so any of them can decode it.
 	result, refusal := a.Operations[0].FormatResult(r.Reply)
 	if refusal == nil {
-		return result, nil, json.Valid(result)
+		ok = json.Valid(result)
+		result, refused = correctResult(a.Operations[0], r.Op, result)
+		return result, refused, ok
 	}
 	return nil, refusalError(refusal), refusal.Code != string(CodeInternal)
 }

@@ -2,9 +2,10 @@
 // standard library. Nodes of one cluster may be built with different releases of Go, so each
 // release must match the same golden files. The nightly part "newest-go" runs the newest.
 //
-// The files hold what release 0.14 gives with Go 1.26. If a later Go differs, fix the product, and
-// use -update only to add cases. Only the wording of the errors in inputs.golden may change,
-// because a refused input never reaches the log.
+// The files hold what release 0.14 gives with Go 1.26, and for the dialect stablejson.Current what
+// Go 1.27 gives. If a later Go differs, fix the product, and use -update only to add cases. Only
+// the wording of the errors in inputs.golden may change, because a refused input never reaches the
+// log.
 package gorelease
 
 import (

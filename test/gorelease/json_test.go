@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/jsonvalue"
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // label has a text encoding, which fails for the label "bad".
@@ -68,7 +69,11 @@ type order struct {
 	For    time.Duration
 }
 
-func TestResults(t *testing.T) {
+func TestResults(t *testing.T)        { compare(t, encodeResults(stablejson.Go126)) }
+func TestCurrentResults(t *testing.T) { compare(t, encodeResults(stablejson.Current)) }
+
+// encodeResults returns a line with the JSON or the error for each of many results.
+func encodeResults(d stablejson.Dialect) []string {
 	const special = "\x00\b\f\n\r\t\x1f\x7f\"\\/<>&\u2028\u2029é😀\ufffd\U0001fae9"
 	at := time.Date(2030, 1, 2, 3, 4, 5, 600, time.UTC)
 	var lines []string
@@ -111,15 +116,21 @@ func TestResults(t *testing.T) {
 		tagged(`a<b`), tagged(`,inline`), tagged(`,embed`), tagged(`,unknown`), tagged(`,format:emitnull`),
 		tagged(`a,case:strict`), tagged(`a, omitempty`),
 	} {
-		p := reflect.New(reflect.TypeOf(v))
-		p.Elem().Set(reflect.ValueOf(v))
-		text, err := jsonvalue.Write(p.Interface())
-		if err == nil {
-			err = jsonvalue.CheckStrings(text, p.Interface())
-		}
+		text, err := encodeResult(d, v)
 		lines = append(lines, fmt.Sprintf("%+q, error: %v", text, err))
 	}
-	compare(t, lines)
+	return lines
+}
+
+// encodeResult encodes v as a node encodes a result.
+func encodeResult(d stablejson.Dialect, v any) ([]byte, error) {
+	p := reflect.New(reflect.TypeOf(v))
+	p.Elem().Set(reflect.ValueOf(v))
+	text, err := jsonvalue.Write(d, p.Interface())
+	if err == nil {
+		err = jsonvalue.CheckStrings(d, text, p.Interface())
+	}
+	return text, err
 }
 
 // tagged returns a struct whose only field, a map, has the given JSON tag.
@@ -246,7 +257,7 @@ func TestDeepResults(t *testing.T) {
 		raw := strings.Repeat("[", depth) + strings.Repeat("]", depth)
 		r := result{Raw: json.RawMessage(raw), For: time.Second}
 		for _, p := range []any{&r, &[]result{r}, &map[string][]result{"a": {r}, "b": nil}} {
-			text, err := jsonvalue.Write(p)
+			text, err := jsonvalue.Write(stablejson.Current, p)
 			short := strings.ReplaceAll(string(text), raw, "RAW")
 			lines = append(lines, fmt.Sprintf("depth %d: %s, fails: %v", depth, short, err != nil))
 		}

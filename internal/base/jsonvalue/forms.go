@@ -50,14 +50,16 @@ func toTime(value json.RawMessage) (json.RawMessage, error) {
 		if year := at.UTC().Year(); year < 0 || year > 9999 { // JSON could not send it back in UTC
 			return nil, fmt.Errorf("%q is in the year %d in UTC; years must be 0 to 9999", text, year)
 		}
-		return stablejson.Marshal(at)
+		return stablejson.Current.Marshal(at)
 	}
 	return nil, fmt.Errorf(`%q is not a valid time, such as "2030-12-31T23:59:59Z" or "2030-12-31"`, text)
 }
 
 // reform changes all values that have a form in the JSON of a value of type t.
-func reform(text json.RawMessage, t reflect.Type, all forms) (json.RawMessage, error) {
-	if !all.within(t, nil) || bytes.Equal(bytes.TrimSpace(text), []byte("null")) {
+func reform(
+	d stablejson.Dialect, text json.RawMessage, t reflect.Type, all forms,
+) (json.RawMessage, error) {
+	if !all.within(d, t, nil) || bytes.Equal(bytes.TrimSpace(text), []byte("null")) {
 		return text, nil
 	}
 	if change := all[t]; change != nil {
@@ -66,7 +68,7 @@ func reform(text json.RawMessage, t reflect.Type, all forms) (json.RawMessage, e
 	return inside(text, t, func(name string, value json.RawMessage, t reflect.Type) (
 		json.RawMessage, error,
 	) {
-		value, err := reform(value, t, all)
+		value, err := reform(d, value, t, all)
 		if err != nil && name != "" {
 			err = fmt.Errorf("the field %s: %w", name, err)
 		}
@@ -76,16 +78,16 @@ func reform(text json.RawMessage, t reflect.Type, all forms) (json.RawMessage, e
 
 // within says whether encoding/json finds something with a form in values of type t. around are the
 // structs around it.
-func (all forms) within(t reflect.Type, around []reflect.Type) bool {
+func (all forms) within(d stablejson.Dialect, t reflect.Type, around []reflect.Type) bool {
 	if all[t] != nil {
 		return true
 	}
-	if writesItself(t) {
+	if writesItself(d, t) {
 		return false
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return all.within(t.Elem(), around)
+		return all.within(d, t.Elem(), around)
 	case reflect.Struct:
 		for _, outer := range around {
 			if outer == t {
@@ -93,7 +95,8 @@ func (all forms) within(t reflect.Type, around []reflect.Type) bool {
 			}
 		}
 		for i := range t.NumField() {
-			if f := t.Field(i); (f.IsExported() || f.Anonymous) && all.within(f.Type, append(around, t)) {
+			f := t.Field(i)
+			if (f.IsExported() || f.Anonymous) && all.within(d, f.Type, append(around, t)) {
 				return true
 			}
 		}

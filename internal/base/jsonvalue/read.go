@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // Read reads a body into the value at p. Nothing is a zero value.
@@ -36,7 +38,7 @@ func Read(body []byte, p any) error {
 	if err != nil {
 		return explainSyntax(err, body, p)
 	}
-	text, err := reform(compact, reflect.TypeOf(p).Elem(), read)
+	text, err := reform(stablejson.Input, compact, reflect.TypeOf(p).Elem(), read)
 	if err != nil {
 		return err
 	}
@@ -74,7 +76,7 @@ type UnknownField struct {
 
 // unknownIn finds the first such field in the JSON of a value of type t, which owner has.
 func unknownIn(text json.RawMessage, t reflect.Type, name, owner string) error {
-	if !hasFields(t) || writesItself(t) {
+	if !hasFields(t) || writesItself(stablejson.Input, t) {
 		return nil
 	}
 	var members map[string]json.RawMessage
@@ -96,8 +98,11 @@ func (u *UnknownField) Error() string {
 
 // ReadResult reads a result into the value at p. A node with a later program may have written
 // it, so fields that the type lacks are left out.
-func ReadResult(text []byte, p any) error {
-	text, err := reform(text, reflect.TypeOf(p).Elem(), read)
+func ReadResult(text []byte, p any) error { return readLeniently(stablejson.Current, text, p) }
+
+// readLeniently decodes the output of Write, and ignores unknown fields.
+func readLeniently(d stablejson.Dialect, text []byte, p any) error {
+	text, err := reform(d, text, reflect.TypeOf(p).Elem(), read)
 	if err != nil {
 		return err
 	}
@@ -125,7 +130,7 @@ func kindOf(t reflect.Type) string {
 	if t == timeType {
 		return `a time, as in "2030-12-31T23:59:59Z"`
 	}
-	if isText(t) {
+	if isText(stablejson.Input, t) {
 		return "a string"
 	}
 	switch t.Kind() {
@@ -136,7 +141,7 @@ func kindOf(t reflect.Type) string {
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Slice, reflect.Array:
-		if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
+		if t.Kind() == reflect.Slice && stablejson.Input.IsByte(t.Elem()) {
 			return `a base64 string, as in "aGVsbG8="`
 		}
 		return "an array, as in [" + itemOf(t.Elem()) + "]"

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 type pair struct{ Key, Value string }
@@ -81,7 +83,7 @@ func TestJSON(t *testing.T) {
 		got := ""
 		if err := Read([]byte(c.body), c.into); err != nil {
 			got = err.Error()
-		} else if text, err := Write(c.into); err == nil {
+		} else if text, err := Write(stablejson.Current, c.into); err == nil {
 			got = string(text)
 		}
 		if got != c.want {

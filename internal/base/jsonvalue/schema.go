@@ -6,13 +6,18 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
-// Schema is the JSON schema of the values of a type, as Read and Write have them.
-func Schema(t reflect.Type) string { return schemaWithin(t, nil) }
+// Schema is the JSON schema of the values of a type, as Write has them.
+func Schema(t reflect.Type) string { return schemaWithin(stablejson.Current, t, nil) }
+
+// InputSchema is the JSON schema of the values of a type, as Read and WriteInput have them.
+func InputSchema(t reflect.Type) string { return schemaWithin(stablejson.Input, t, nil) }
 
 // schemaWithin is Schema a type within these structs. One that is within itself may be anything.
-func schemaWithin(t reflect.Type, within []reflect.Type) string {
+func schemaWithin(d stablejson.Dialect, t reflect.Type, within []reflect.Type) string {
 	if t == durationType {
 		return `{"type": "string", "description": "A duration, as in 1m30s.", "examples": ["30s"]}`
 	}
@@ -20,10 +25,11 @@ func schemaWithin(t reflect.Type, within []reflect.Type) string {
 		return `{"type": "string", "description": "A time, as in 2030-12-31T23:59:59Z; without a zone it is ` +
 			`in UTC.", "format": "date-time", "examples": ["2030-12-31T23:59:59Z"]}`
 	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+	if d.MethodsOf(t).Has(stablejson.EncodesJSON) {
 		return "{}"
 	}
-	if isText(t) {
+	readsOnlyText := d.MethodsOf(t)&stablejson.Decodes == stablejson.UnmarshalText
+	if isText(d, t) || d == stablejson.Input && readsOnlyText {
 		return `{"type": "string"}`
 	}
 	switch t.Kind() {
@@ -37,19 +43,19 @@ func schemaWithin(t reflect.Type, within []reflect.Type) string {
 		if isNone(t) {
 			return `{"type": "null"}`
 		}
-		return orNull + schemaWithin(t.Elem(), within) + "]}"
+		return orNull + schemaWithin(d, t.Elem(), within) + "]}"
 	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 {
+		if d.IsByte(t.Elem()) {
 			return `{"type": ["string", "null"], "contentEncoding": "base64"}`
 		}
-		return fmt.Sprintf(`{"type": ["array", "null"], "items": %s}`, schemaWithin(t.Elem(), within))
+		return fmt.Sprintf(`{"type": ["array", "null"], "items": %s}`, schemaWithin(d, t.Elem(), within))
 	case reflect.Array:
-		return fmt.Sprintf(`{"type": "array", "items": %s}`, schemaWithin(t.Elem(), within))
+		return fmt.Sprintf(`{"type": "array", "items": %s}`, schemaWithin(d, t.Elem(), within))
 	case reflect.Map:
 		return fmt.Sprintf(`{"type": ["object", "null"], "additionalProperties": %s}`,
-			schemaWithin(t.Elem(), within))
+			schemaWithin(d, t.Elem(), within))
 	case reflect.Struct:
-		return objectSchema(t, within)
+		return objectSchema(d, t, within)
 	}
 	return `{"type": "integer"}`
 }
@@ -82,7 +88,7 @@ func quote(text string) string {
 	return string(quoted)
 }
 
-func objectSchema(t reflect.Type, within []reflect.Type) string {
+func objectSchema(d stablejson.Dialect, t reflect.Type, within []reflect.Type) string {
 	for _, outer := range within {
 		if outer == t {
 			return "{}"
@@ -92,7 +98,7 @@ func objectSchema(t reflect.Type, within []reflect.Type) string {
 	for _, m := range membersOf(t) {
 		name := strconv.Quote(m.name)
 		members = append(members, name+": "+
-			described(schemaWithin(m.kind, append(within, t)), m.field.Tag.Get("help")))
+			described(schemaWithin(d, m.kind, append(within, t)), m.field.Tag.Get("help")))
 		if value := Example(m.field); value != nil {
 			example = append(example, name+":"+string(value))
 		}

@@ -2,7 +2,6 @@ package jsonvalue
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -142,9 +141,7 @@ func inside(
 
 // Settable says whether JSON can set anything in a struct.
 func Settable(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return len(membersOf(t)) > 0 || p.Implements(reflect.TypeFor[json.Unmarshaler]()) ||
-		p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	return len(membersOf(t)) > 0 || stablejson.Current.MethodsOf(t).Has(stablejson.Decodes)
 }
 
 // Mute returns a type within t of which JSON has nothing, though it has fields; nil: there is none.
@@ -162,7 +159,7 @@ func muteWithin(t reflect.Type, seen map[reflect.Type]bool) reflect.Type {
 		if t.NumField() > 0 && !Settable(t) {
 			return t
 		}
-		if writesItself(t) {
+		if writesItself(stablejson.Current, t) {
 			return nil
 		}
 		for _, m := range membersOf(t) {
@@ -174,9 +171,10 @@ func muteWithin(t reflect.Type, seen map[reflect.Type]bool) reflect.Type {
 	return nil
 }
 
-// Names are those of all fields in the JSON of a type, at any depth.
+// Names are those of all fields in the JSON of a type, at any depth. Nodes announce them in the
+// log, so an unchanged program must keep its names in every release of drystone.
 func Names(t reflect.Type) (names []string) {
-	for _, m := range allMembers(t) {
+	for _, m := range allMembers(stablejson.Go126, t) {
 		names = append(names, m.name)
 	}
 	slices.Sort(names)
@@ -186,7 +184,7 @@ func Names(t reflect.Type) (names []string) {
 // MisreadField finds a field within t that this release of Go would not decode from the JSON that
 // Write gives, because it reads the field's tag differently from Go 1.26.
 func MisreadField(t reflect.Type) (_ reflect.StructField, found bool) {
-	for _, m := range allMembers(t) {
+	for _, m := range allMembers(stablejson.Current, t) {
 		if !stablejson.AgreesOnTag(m.field.Tag) {
 			return m.field, true
 		}
@@ -195,7 +193,7 @@ func MisreadField(t reflect.Type) (_ reflect.StructField, found bool) {
 }
 
 // allMembers returns the fields in the JSON of a type, at any depth.
-func allMembers(t reflect.Type) (members []member) {
+func allMembers(d stablejson.Dialect, t reflect.Type) (members []member) {
 	seen := map[reflect.Type]bool{}
 	var add func(reflect.Type)
 	add = func(t reflect.Type) {
@@ -207,7 +205,7 @@ func allMembers(t reflect.Type) (members []member) {
 		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 			add(t.Elem())
 		case reflect.Struct:
-			if writesItself(t) {
+			if writesItself(d, t) {
 				return
 			}
 			for _, m := range membersOf(t) {

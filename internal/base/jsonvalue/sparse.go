@@ -2,7 +2,6 @@ package jsonvalue
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -16,24 +15,24 @@ import (
 
 // WriteInput writes an input as Write does, without its fields that are zero.
 func WriteInput(in any) ([]byte, error) {
-	text, err := Plain(in)
+	text, err := stablejson.Input.MarshalPlain(in)
 	if err != nil || in == nil {
 		return text, err
 	}
-	if err := CheckStrings(text, in); err != nil {
+	if err := CheckStrings(stablejson.Input, text, in); err != nil {
 		return nil, err
 	}
 	t := reflect.TypeOf(in)
 	if text, err = sparse(text, t, reflect.ValueOf(in)); err != nil {
 		return nil, err
 	}
-	return reform(text, t, written)
+	return reform(stablejson.Input, text, t, written)
 }
 
 // sparse leaves out the fields that are zero in the JSON of a value v of type t. What a type reads
 // or writes by itself stays as it is. So does a null that is not zero, as in a json.RawMessage.
 func sparse(text json.RawMessage, t reflect.Type, v reflect.Value) (json.RawMessage, error) {
-	if !hasFields(t) || writesItself(t) {
+	if !hasFields(t) || writesItself(stablejson.Input, t) {
 		return text, nil
 	}
 	zero := map[string]string{}
@@ -83,18 +82,6 @@ func hasFields(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct
 }
 
-// writesItself says whether encoding/json leaves it to a type how its values are read or written.
-func writesItself(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[json.Marshaler]()) ||
-		p.Implements(reflect.TypeFor[json.Unmarshaler]())
-}
-
-// isText says whether a type has a form of its own that is a text, as netip.Addr has.
-func isText(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
 var zeros sync.Map // of zeroFields, by type
 
 // zeroFields are the members in the JSON of a zero struct.
@@ -102,8 +89,9 @@ func zeroFields(t reflect.Type) map[string]string {
 	if known, ok := zeros.Load(t); ok {
 		return known.(map[string]string)
 	}
+	defer func() { _ = recover() }() // an encoding method may panic on the zero value
 	fields := map[string]string{}
-	text, err := stablejson.Marshal(reflect.New(t).Interface())
+	text, err := stablejson.Input.Marshal(reflect.New(t).Interface())
 	if err == nil {
 		var members map[string]json.RawMessage
 		_ = json.Unmarshal(text, &members) // it was written a moment ago

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // `make old-json` also runs these tests with the encoding/json of Go 1.26. They must not call Read.
@@ -33,7 +35,7 @@ func TestWrite(t *testing.T) {
 
 		`{"for":"0s","Names":{},"Next":{"for":"1ms","Names":{"a<":"2s"},"Next":null}}`: &term{Next: next},
 	} {
-		if got, err := Write(p); err != nil || string(got) != want {
+		if got, err := Write(stablejson.Current, p); err != nil || string(got) != want {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}
@@ -57,7 +59,7 @@ func TestCheckStrings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := CheckStrings(text, c.value); (err == nil) != c.isValid {
+		if err := CheckStrings(stablejson.Current, text, c.value); (err == nil) != c.isValid {
 			t.Errorf("%+q: got the error %v", text, err)
 		}
 	}

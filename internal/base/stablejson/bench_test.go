@@ -41,7 +41,7 @@ func BenchmarkMarshal(b *testing.B) {
 				}
 			})
 		}
-		run("stablejson", Marshal)
+		run("stablejson", Current.Marshal)
 		run("json", json.Marshal)
 	}
 }

@@ -12,7 +12,7 @@ func (*second) MarshalJSON() ([]byte, error) { return []byte("2"), nil }
 
 // The two methods hide each other, so the struct is encoded field by field.
 func TestNilUnexportedEmbeddedMarshalers(t *testing.T) {
-	text, err := Marshal(struct {
+	text, err := Current.Marshal(struct {
 		*first  `json:"a"`
 		*second `json:"b"`
 	}{})

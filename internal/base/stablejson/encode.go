@@ -2,24 +2,22 @@ package stablejson
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // Marshal returns the JSON of v, as json.Marshal does.
-func Marshal(v any) ([]byte, error) { return marshal(v, true) }
+func (d Dialect) Marshal(v any) ([]byte, error) { return d.marshal(v, true) }
 
 // MarshalPlain is like Marshal, but does not escape <, > and &.
-func MarshalPlain(v any) ([]byte, error) { return marshal(v, false) }
+func (d Dialect) MarshalPlain(v any) ([]byte, error) { return d.marshal(v, false) }
 
-func marshal(v any, escapeHTML bool) ([]byte, error) {
-	e := encoder{escapeHTML: escapeHTML, text: make([]byte, 0, 64)}
+func (d Dialect) marshal(v any, escapeHTML bool) ([]byte, error) {
+	e := encoder{dialect: d, escapeHTML: escapeHTML, text: make([]byte, 0, 64)}
 	if err := e.encode(reflect.ValueOf(v), false); err != nil {
 		return nil, err
 	}
@@ -29,6 +27,7 @@ func marshal(v any, escapeHTML bool) ([]byte, error) {
 // encoder appends values to text.
 type encoder struct {
 	text       []byte
+	dialect    Dialect
 	escapeHTML bool
 	depth      int                // the number of pointers, maps and slices around the value
 	visiting   map[reference]bool // those of them that are deeper than cycleDepth
@@ -55,15 +54,13 @@ func (e *encoder) encode(v reflect.Value, quoted bool) error {
 
 // encodeAs is encode for a caller that has the typeInfo of v.
 func (e *encoder) encodeAs(v reflect.Value, info *typeInfo, quoted bool) error {
-	switch {
-	case info.pointerMarshalsJSON && v.CanAddr():
-		return e.callMarshalJSON(v.Addr(), v.Type())
-	case info.marshalsJSON:
-		return e.callMarshalJSON(v, v.Type())
-	case info.pointerMarshalsText && v.CanAddr():
-		return e.callMarshalText(v.Addr(), v.Type())
-	case info.marshalsText:
-		return e.callMarshalText(v, v.Type())
+	own, form, err := e.dialect.callMethod(v, info, quoted)
+	if err != nil {
+		return err
+	}
+	if form != NoForm {
+		e.appendOwn(own, form)
+		return nil
 	}
 	switch v.Kind() {
 	case reflect.Interface:
@@ -78,66 +75,19 @@ func (e *encoder) encodeAs(v reflect.Value, info *typeInfo, quoted bool) error {
 	return e.encodeScalar(v, quoted)
 }
 
-func (e *encoder) callMarshalJSON(v reflect.Value, t reflect.Type) error {
-	m, ok := marshalerOf[json.Marshaler](v)
-	if !ok {
-		e.text = append(e.text, "null"...)
-		return nil
+// appendOwn appends the output of a value's own method.
+func (e *encoder) appendOwn(own []byte, form Form) {
+	switch {
+	case form == TextForm:
+		e.text = appendString(e.text, string(own), e.escapeHTML)
+	case e.escapeHTML:
+		escaped := bytes.NewBuffer(e.text)
+		json.HTMLEscape(escaped, own)
+		e.text = escaped.Bytes()
+	default:
+		e.text = append(e.text, own...)
 	}
-	var compact bytes.Buffer
-	text, err := m.MarshalJSON()
-	if err == nil {
-		err = json.Compact(&compact, text)
-	}
-	if err != nil {
-		return &methodError{"MarshalJSON", t, err}
-	}
-	if !e.escapeHTML {
-		e.text = append(e.text, compact.Bytes()...)
-		return nil
-	}
-	escaped := bytes.NewBuffer(e.text)
-	json.HTMLEscape(escaped, compact.Bytes())
-	e.text = escaped.Bytes()
-	return nil
 }
-
-func (e *encoder) callMarshalText(v reflect.Value, t reflect.Type) error {
-	m, ok := marshalerOf[encoding.TextMarshaler](v)
-	if !ok {
-		e.text = append(e.text, "null"...)
-		return nil
-	}
-	text, err := m.MarshalText()
-	if err != nil {
-		return &methodError{"MarshalText", t, err}
-	}
-	e.text = appendString(e.text, string(text), e.escapeHTML)
-	return nil
-}
-
-// marshalerOf returns v as an M, unless v is nil. It checks for nil first, because an assertion
-// panics for an unexported embedded pointer.
-func marshalerOf[M any](v reflect.Value) (m M, ok bool) {
-	if isNilPointer(v) {
-		return m, false
-	}
-	return reflect.TypeAssert[M](v)
-}
-
-// methodError is json.MarshalerError with the text of Go 1.26.
-type methodError struct {
-	method string
-	kind   reflect.Type
-	err    error
-}
-
-// Error does not use package fmt, which would prefer a Format method of the cause.
-func (e *methodError) Error() string {
-	return "json: error calling " + e.method + " for type " + TypeName(e.kind) + ": " + e.err.Error()
-}
-
-func (e *methodError) Unwrap() error { return e.err }
 
 func isNilPointer(v reflect.Value) bool { return v.Kind() == reflect.Pointer && v.IsNil() }
 
@@ -170,7 +120,7 @@ func (e *encoder) appendName(name string, first bool) {
 
 // encodeReference appends a pointer, a map or a slice, unless it contains itself.
 func (e *encoder) encodeReference(v reflect.Value, quoted bool) error {
-	if v.Kind() == reflect.Map && !isKeyType(v.Type().Key()) {
+	if v.Kind() == reflect.Map && !e.dialect.isKeyType(v.Type().Key()) {
 		return &json.UnsupportedTypeError{Type: v.Type()}
 	}
 	if v.IsNil() {
@@ -198,7 +148,7 @@ func (e *encoder) encodeReference(v reflect.Value, quoted bool) error {
 		return e.encode(v.Elem(), quoted)
 	case v.Kind() == reflect.Map:
 		return e.encodeMap(v)
-	case isByte(v.Type().Elem()):
+	case e.dialect.IsByte(v.Type().Elem()):
 		e.text = append(base64.StdEncoding.AppendEncode(append(e.text, '"'), v.Bytes()), '"')
 		return nil
 	}
@@ -227,7 +177,7 @@ func (e *encoder) encodeMap(v reflect.Value) error {
 	}
 	members := make([]member, 0, v.Len())
 	for rows := v.MapRange(); rows.Next(); {
-		name, err := formatKey(rows.Key())
+		name, err := e.dialect.formatKey(rows.Key())
 		if err != nil {
 			return fmt.Errorf("json: encoding error for type %q: %q", TypeName(v.Type()), err.Error())
 		}
@@ -236,6 +186,10 @@ func (e *encoder) encodeMap(v reflect.Value) error {
 	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.name, b.name) })
 	e.text = append(e.text, '{')
 	for i, m := range members {
+		// The order of two members with one name would differ between nodes.
+		if i > 0 && m.name == members[i-1].name && e.dialect != Go126 {
+			return fmt.Errorf("json: two keys of a %s have the text %q", TypeName(v.Type()), m.name)
+		}
 		e.appendName(m.name, i == 0)
 		if err := e.encode(m.value, false); err != nil {
 			return err
@@ -243,22 +197,4 @@ func (e *encoder) encodeMap(v reflect.Value) error {
 	}
 	e.text = append(e.text, '}')
 	return nil
-}
-
-// formatKey returns the name of a map's member. The key's type must pass isKeyType.
-func formatKey(key reflect.Value) (string, error) {
-	if key.Kind() == reflect.String {
-		return key.String(), nil
-	}
-	if isNilPointer(key) {
-		return "", nil
-	}
-	if m, ok := reflect.TypeAssert[encoding.TextMarshaler](key); ok {
-		text, err := m.MarshalText()
-		return string(text), err
-	}
-	if key.CanInt() {
-		return strconv.FormatInt(key.Int(), 10), nil
-	}
-	return strconv.FormatUint(key.Uint(), 10), nil
 }

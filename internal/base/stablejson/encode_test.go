@@ -162,7 +162,7 @@ func compareWithGo126(t *testing.T, v any) {
 		e := json.NewEncoder(&want)
 		e.SetEscapeHTML(escapeHTML)
 		wantErr := e.Encode(v)
-		got, err := marshal(v, escapeHTML)
+		got, err := Go126.marshal(v, escapeHTML)
 		if !bytes.Equal(got, bytes.TrimSpace(want.Bytes())) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
 			t.Fatalf("%T: got %q, %v; want %q, %v", v, got, err, want.Bytes(), wantErr)
 		}

@@ -18,7 +18,7 @@ func (unencodable) MarshalJSON() ([]byte, error) { return nil, tracedError{} }
 
 func TestMethodErrorHasTheTextOfItsCause(t *testing.T) {
 	const want = "json: error calling MarshalJSON for type stablejson.unencodable: no encoding"
-	_, err := Marshal(unencodable{})
+	_, err := Current.Marshal(unencodable{})
 	if !errors.Is(err, tracedError{}) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -94,13 +94,13 @@ func fieldOf(declared reflect.StructField) field {
 		name = ""
 	}
 	kind := withoutPointer(declared.Type).Kind()
-	isScalar := reflect.Bool <= kind && kind <= reflect.Float64 || kind == reflect.String
+	isIndirect := kind == reflect.Pointer || kind == reflect.Interface
 	return field{
 		name:      cmp.Or(name, declared.Name),
 		tagged:    name != "",
 		omitEmpty: slices.Contains(options, "omitempty"),
 		omitZero:  slices.Contains(options, "omitzero"),
-		quoted:    slices.Contains(options, "string") && isScalar,
+		quoted:    slices.Contains(options, "string") && !isIndirect,
 	}
 }
 
@@ -153,7 +153,7 @@ func AgreesOnTag(tag reflect.StructTag) bool {
 		{Name: "Field", Type: value.Type(), Tag: tag},
 	}))
 	probe.Elem().Field(0).Set(value)
-	ours, _ := Marshal(probe.Interface()) // cannot fail for this map
+	ours, _ := Current.Marshal(probe.Interface()) // cannot fail for this map
 	theirs, err := json.Marshal(probe.Interface())
 	return err == nil && bytes.Equal(ours, theirs)
 }

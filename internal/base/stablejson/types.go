@@ -1,7 +1,6 @@
 package stablejson
 
 import (
-	"encoding"
 	"encoding/json"
 	"reflect"
 	"strings"
@@ -10,8 +9,7 @@ import (
 
 // typeInfo is what the encoder needs to know of a type.
 type typeInfo struct {
-	marshalsJSON, pointerMarshalsJSON bool
-	marshalsText, pointerMarshalsText bool
+	valueMethods, pointerMethods Methods // the method sets of T and of *T
 
 	fields []field // of a struct
 	// fieldInfos returns the typeInfo of each field. It is lazy, because a type may refer to itself.
@@ -24,13 +22,9 @@ func infoOf(t reflect.Type) *typeInfo {
 	if info, ok := typeInfos.Load(t); ok {
 		return info.(*typeInfo)
 	}
-	jsonMarshaler := reflect.TypeFor[json.Marshaler]()
-	textMarshaler := reflect.TypeFor[encoding.TextMarshaler]()
 	info := &typeInfo{
-		marshalsJSON:        t.Implements(jsonMarshaler),
-		marshalsText:        t.Implements(textMarshaler),
-		pointerMarshalsJSON: reflect.PointerTo(t).Implements(jsonMarshaler),
-		pointerMarshalsText: reflect.PointerTo(t).Implements(textMarshaler),
+		valueMethods:   declaredMethods(t),
+		pointerMethods: declaredMethods(reflect.PointerTo(t)),
 	}
 	if t.Kind() == reflect.Struct {
 		info.fields = fieldsOf(t)
@@ -43,21 +37,6 @@ func infoOf(t reflect.Type) *typeInfo {
 	}
 	typeInfos.Store(t, info)
 	return info
-}
-
-// isByte reports whether a slice of t is encoded in base64.
-func isByte(t reflect.Type) bool {
-	if t.Kind() != reflect.Uint8 {
-		return false
-	}
-	info := infoOf(t)
-	return !info.pointerMarshalsJSON && !info.pointerMarshalsText
-}
-
-// isKeyType reports whether a map with keys of type t has an encoding.
-func isKeyType(t reflect.Type) bool {
-	isInteger := reflect.Int <= t.Kind() && t.Kind() <= reflect.Uintptr
-	return isInteger || t.Kind() == reflect.String || infoOf(t).marshalsText
 }
 
 // Since Go 1.27, json.RawMessage is an alias of jsontext.Value. A type argument has the long form.

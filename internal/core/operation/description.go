@@ -99,6 +99,10 @@ type Description struct {
 	// FormatResult converts the state machine's reply to JSON. If the reply encodes an error instead
 	// of a result, it returns that error as a Refusal.
 	FormatResult func(reply []byte) (json []byte, refused *Refusal)
+	// CorrectResult returns the JSON to send in place of the stored result of the write with the
+	// given op, or nil if the stored result is right. If it returns an error, no result may be sent.
+	// It is optional.
+	CorrectResult func(op uint64) (json []byte, err error)
 
 	// The remaining fields describe an operation of the store, whose input is Argument.Fields.
 	Type    string  // the type of the object that {name} in the route names, as in "stack"

@@ -30,6 +30,7 @@ type Rules struct {
 	ExactEncoding       bool // services encode and hash their state in package exact's newer format
 	ComparesOnlyVoters  bool // non-voters do not count when the states of replicas are compared
 	RestoreKeepsVerdict bool // a restore does not accept a state whose replay differs
+	JSONMethods         bool // the result of a write is in the dialect stablejson.Current
 }
 
 // setVersion sets the cluster version, and chooses its rules.

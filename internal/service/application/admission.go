@@ -24,6 +24,7 @@ const (
 	fullySupported        // all members support every possible input of the operation
 	upgradesHeld          // all members support the command, but hold-upgrades disables it
 	upgradeFailed         // all members support the command, but the state's upgrade panicked
+	oldEncoding           // the cluster version cannot encode the result; an explanation follows
 )
 
 // admitFunc returns the function that checks, before a call of o enters the log, that all members
@@ -120,6 +121,11 @@ func refuseUnsupported(reply []byte) *operation.Refusal {
 		r := needsUpgrade("The operation or a field of its input belongs to a new release, and the " +
 			"upgrade of the state to that release's version panicked.")
 		r.Next = "`drystone status` shows how to fix the upgrade. Then retry."
+		return r
+	case reply[0] == oldEncoding:
+		r := needsUpgrade(string(reply[1:]))
+		r.Next = "Finish the upgrade of all nodes, and end any hold on it; `drystone status` shows " +
+			"what it waits for. Then retry."
 		return r
 	case len(reply) == 1:
 		return needsUpgrade("The membership has changed, and the cluster has not yet confirmed that " +

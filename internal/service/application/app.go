@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/service/exact"
 )
@@ -68,6 +69,8 @@ type Operation struct {
 	input          *exact.Type // encodes an In for the log
 	shape          string      // the text of input.Shape()
 	hasOwnEncoding bool        // see exact.Type.HasOwnEncoding
+
+	dependsOnDialect bool // the JSON of a result may differ between cluster versions
 }
 
 // Context holds the exported fields of drystone.Context, which documents them.
@@ -109,6 +112,7 @@ func newOperation(name string, read bool, in, out reflect.Type) (*Operation, err
 	return &Operation{
 		Name: name, Read: read, In: in, Out: out,
 		input: input, shape: input.Shape().String(), hasOwnEncoding: input.HasOwnEncoding(),
+		dependsOnDialect: jsonvalue.DependsOnDialect(out),
 	}, nil
 }
 

@@ -35,6 +35,8 @@ type Instance struct {
 	schedule          comparisonSchedule            // belongs to Run, and then to CompareAtStop
 
 	refusals *refusalCheck // nil unless CheckRefusals was called
+
+	corrections resultCorrections
 }
 
 // NewInstance returns an instance for one node. It panics if the state's type cannot be saved in a
@@ -79,9 +81,9 @@ func (i *Instance) Operations() (all []*operation.Description) {
 	for _, o := range i.App.Operations {
 		all = append(all, &operation.Description{
 			Name: o.Name, Summary: o.Help, Read: o.Read, Waits: o.Ready != nil, Frees: o.Frees,
-			Input: jsonvalue.Schema(o.In), Output: jsonvalue.Schema(o.Out),
+			Input: jsonvalue.InputSchema(o.In), Output: jsonvalue.Schema(o.Out),
 			Names: func([]byte) []string { return []string{o.Name} },
-			Admit: i.admitFunc(o), FormatResult: i.formatResultFunc(o),
+			Admit: i.admitFunc(o), FormatResult: i.formatResultFunc(o), CorrectResult: i.corrections.find,
 
 			ParseInput: func(json []byte) ([]byte, error) { return i.App.parseInput(o, json) },
 		})

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
-	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/core/operation"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
@@ -173,10 +172,7 @@ func (m *Machine) runOperation(ctx *statemachine.Context, encoded []byte) []byte
 		m.checkRefusal(o, before, reply)
 		return reply
 	}
-	result, err := jsonvalue.Write(out)
-	if err == nil && (o.Read || ctx.Rules().ExactEncoding) {
-		err = jsonvalue.CheckStrings(result, out)
-	}
+	result, err := m.encodeResult(ctx, o, out)
 	if err != nil {
 		err = fmt.Errorf("the result of %s cannot be sent: %w", o.Name, err)
 		if !o.Read {
@@ -218,6 +214,9 @@ func (m *Machine) answerQuery(ctx *statemachine.Context, query []byte) []byte {
 		status := m.comparisonStatus()
 		return comparisonStatusType.Append(nil, &status)
 	case kindSupport:
+		if reply := m.refuseOldEncoding(ctx, query[1:]); reply != nil {
+			return reply
+		}
 		return m.querySupport(ctx.Members, query[1:])
 	case kindNewer:
 		return m.newerMembers(ctx.Members, query[1:])

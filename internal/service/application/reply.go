@@ -31,7 +31,7 @@ func WithDefaults(r operation.Refusal) *operation.Refusal {
 
 // refusalReply encodes a refusal as a reply.
 func refusalReply(r *operation.Refusal) []byte {
-	encoded, err := stablejson.Marshal(WithDefaults(*r))
+	encoded, err := stablejson.Go126.Marshal(WithDefaults(*r))
 	if err != nil {
 		panic("drystone: " + err.Error())
 	}
