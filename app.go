@@ -153,7 +153,8 @@ func (a *App[S]) Since(version int) {
 //
 // freeze returns a point-in-time view of the state. Writes wait while it runs, so its cost should
 // not grow with the state. Another goroutine then writes the view while writes continue. restore
-// reads the written data, to its end, into a new zero state.
+// reads the written data, to its end, into a new zero state. The view must write at least one byte,
+// unless the state equals the zero state.
 //
 // If freeze panics, or the view's WriteTo fails by itself, the node keeps its log, warns, and tries
 // again after a second, or after ten times as long as the failed attempt took. An error of the

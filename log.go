@@ -42,9 +42,8 @@ type Log struct {
 // that error for the end of the state: store no position, and call [Entry.Fail]. The loop gets the
 // Restore again at the next start.
 //
-// Write at least one byte to Save, even for an empty state. The node cannot tell no bytes from a
-// mistake, so it warns, and postpones its snapshot for as long as it has space for the log. After
-// that, and for a backup, the state counts as empty.
+// Write at least one byte to Save, or in the function of Freeze, even for an empty state. Once a
+// command has been applied, a snapshot or backup without any bytes fails.
 //
 // Unless the setting max_data_bytes is 0, the node of [OpenLog] also uses Save or Freeze to measure
 // the state. Those entries then come more often than snapshots: after writes, and at most once a
@@ -64,9 +63,6 @@ type Entry struct {
 	//
 	// If the function returns an error of its own or panics, the node keeps its log, warns, and tries
 	// again later. It does the same if the loop does not call Freeze before its body ends.
-	//
-	// If a loop writes nothing to Save, the next entry may have both Save and Freeze, to detect a
-	// missing [Log.UseFreeze]. The loop may answer either.
 	//
 	// After [OpenDiskLog], the state is needed only for a backup or another node. Restore gets it as a
 	// *bufio.Reader, which has no bytes for the empty state. The loop must store [Entry.Position] with

@@ -9,11 +9,14 @@ import (
 	"github.com/drystone-store/drystone/drystonetest"
 )
 
-// The test runs itself without -v, with a loop that neither replies nor saves.
+// The test runs itself without -v, with a loop that does not reply.
 func TestCheckLoopWarnsWithoutVerbose(t *testing.T) {
 	if os.Getenv("SILENT_LOOP") != "" {
 		drystonetest.CheckLoop(t, func(c *drystonetest.Copy) {
-			for range c.OpenLog().Committed() {
+			for e := range c.OpenLog().Committed() {
+				if e.Save != nil {
+					e.Save.Write([]byte("-"))
+				}
 			}
 		}, "x")
 		return
@@ -21,9 +24,8 @@ func TestCheckLoopWarnsWithoutVerbose(t *testing.T) {
 	again := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^"+t.Name()+"$")
 	again.Env = append(os.Environ(), "SILENT_LOOP=1")
 	out, err := again.CombinedOutput()
-	for _, want := range []string{"call Copy.CompareState", "save at least one byte"} {
-		if err != nil || strings.Count(string(out), want) != 1 {
-			t.Errorf("the test ends with %v, and must print %q once:\n%s", err, want, out)
-		}
+	const want = "call Copy.CompareState"
+	if err != nil || strings.Count(string(out), want) != 1 {
+		t.Errorf("the test ends with %v, and must print %q once:\n%s", err, want, out)
 	}
 }

@@ -22,8 +22,7 @@ type applier struct {
 	loadedIndex raft.Index // of the last entry that the log had at the start
 
 	encoder       encoderHealth
-	snapshotRetry *time.Timer   // wakes the applier when a failed snapshot is due again
-	emptyIndex    atomic.Uint64 // of the last snapshot that got no bytes, saved or not; 0: none
+	snapshotRetry *time.Timer // wakes the applier when a failed snapshot is due again
 
 	stopMeasuring func()         // cancels the last measurement; may be nil
 	measuring     sync.WaitGroup // done when that measurement has freed its copy of the state

@@ -57,9 +57,6 @@ func (a *applier) freeze(deliver func(*backup.Full)) {
 		return
 	}
 	frozen := a.State.SnapshotOnce()
-	if a.savedNothing() {
-		a.logEmpty("backup", at.Index)
-	}
 	if a.traits.Builtin {
 		frozen = n.Spool(frozen)
 	}

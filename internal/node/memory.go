@@ -60,8 +60,7 @@ func (n *member) applied() (at health.State, heap health.Heap) {
 		at.DataBytes, heap = max(at.DataBytes, s.gauge.Bytes), s.heap
 	})
 	heap.Own = int64(at.DataBytes)
-	seen := n.seen.Load()
-	if seen != nil && !n.applier.canDropLog(uint64(seen.status.SnapshotIndex)) {
+	if seen := n.seen.Load(); seen != nil {
 		heap.Own += seen.logBytes
 		if n.applier.keepsLog() {
 			heap.KeptLog = seen.logBytes

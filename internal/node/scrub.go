@@ -141,20 +141,15 @@ func (n *member) rewrite() error {
 		return err
 	}
 	n.spare.ring()
-	requestSnapshot := (*host.Snapshots).Damaged
-	if m := n.missing.Load(); m != nil {
-		if !m.hasData {
-			return nil
-		}
-		// Writes wait for this snapshot, so it must not be postponed.
-		requestSnapshot = (*host.Snapshots).DamagedForFollower
+	if m := n.missing.Load(); m != nil && !m.hasData {
+		return nil
 	}
 	// Wait until the sealed log is applied, or its remainder if a new leader has truncated it.
 	isApplied := func() bool {
 		return n.point.Load().Point.Index >= uint64(min(last, n.seen.Load().status.LastIndex))
 	}
 	if last > 0 && n.await(isApplied) {
-		n.applier.snapshots.with(requestSnapshot)
+		n.applier.snapshots.with((*host.Snapshots).Damaged)
 		n.await(func() (saved bool) {
 			n.applier.wake()
 			n.applier.snapshots.with(func(s *host.Snapshots) { saved = s.Idle() })

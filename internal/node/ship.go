@@ -144,7 +144,7 @@ func (s *shipper) replaceDamaged(err error) {
 	var damage *disk.DamageError
 	if errors.As(err, &damage) {
 		s.node.config.Logger.Error("a local snapshot is damaged; taking a new one", "cause", err)
-		s.node.applier.snapshots.with((*host.Snapshots).DamagedForFollower)
+		s.node.applier.snapshots.with((*host.Snapshots).Damaged)
 		s.node.applier.wake()
 	}
 }

@@ -72,13 +72,6 @@ func (a *applier) snapshotIfDue() {
 		n.fail(err)
 		return
 	}
-	isEmpty := a.savedNothing()
-	if isEmpty {
-		if a.postponeEmpty(uint64(meta.LastIncludedIndex), space) {
-			return
-		}
-		a.logEmpty("snapshot", uint64(meta.LastIncludedIndex))
-	}
 	n.running.Go(func() {
 		began := time.Now()
 		paced := &pacedSnapshot{content: frozen, stop: n.ctx.Done(), shouldYield: a.shouldYield}
@@ -104,9 +97,6 @@ func (a *applier) snapshotIfDue() {
 		space := n.diskSpace()
 		a.snapshots.with(func(s *host.Snapshots) {
 			s.End(n.now(), size, err != nil, space)
-			if isEmpty { // a snapshot with bytes should replace it soon
-				a.postpone(s)
-			}
 			n.backpressure.update(s)
 		})
 		if a.traits.Quota.Measure != nil || err == nil {

@@ -109,7 +109,6 @@ func (n *Node) hostStatus() api.Status {
 		status.Warn(warning.DirectoryDamaged, *message)
 	}
 	c.applier.encoder.addWarning(&status, n.now())
-	c.applier.addEmptySnapshotWarning(&status)
 	return status
 }
 

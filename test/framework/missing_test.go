@@ -78,18 +78,3 @@ func TestMissingFilesIncludeTheDatabase(t *testing.T) {
 		}
 	})
 }
-
-// The node postpones a snapshot without bytes, but not while writes wait for it.
-func TestMissingFilesOfAnEmptyState(t *testing.T) {
-	inBubble(t, func(b *bubble) {
-		o := b.options(1, 1)
-		log := b.open(o)
-		go func() {
-			for range log.Committed() {
-			}
-		}()
-		b.must(proposeOne(b, log))
-		b.emptyDirectory(o.Dir)
-		b.must(proposeOne(b, log))
-	})
-}

@@ -26,7 +26,6 @@ func TestMain(m *testing.M) {
 		"jobs":            func() { program().Main() },
 		"killed-in-batch": killInBatch,
 		"fills-heap":      fillHeap,
-		"floods":          flood,
 		"miscounts":       miscount,
 		"votes": func() { // a file in its directory says which release it is
 			if _, err := os.Stat("old"); err == nil {

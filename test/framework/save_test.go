@@ -2,12 +2,12 @@ package framework
 
 import (
 	"bytes"
-	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone"
-	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/base/warning"
 	"github.com/drystone-store/drystone/internal/testkit/warningtest"
 )
@@ -41,7 +40,7 @@ func (b *bubble) observe(flags ...string) (drystone.Options, func(*drystone.Log)
 	}
 }
 
-func TestEmptySavePostponesTheSnapshot(t *testing.T) {
+func TestEmptySaveFailsTheSnapshot(t *testing.T) {
 	t.Parallel()
 	for _, quota := range []string{"0", "1MiB"} {
 		t.Run("quota "+quota, func(t *testing.T) {
@@ -49,14 +48,13 @@ func TestEmptySavePostponesTheSnapshot(t *testing.T) {
 				o, observe := b.observe("--snapshot-entries=10", "--max-data-bytes="+quota)
 				log, t := follow(b.open(o), new(latest).apply), b.T
 				b.propose(log, "", 20)
-				warningtest.Expect(t, warning.EmptySnapshot, observe(log))
+				warningtest.Expect(t, warning.SnapshotFailing, observe(log))
 				time.Sleep(time.Minute)
-				s := log.Node().Status()
-				if s.SnapshotIndex != 0 || s.Health != client.HealthOK || warning.EmptySnapshot.Urgent() {
+				if s := log.Node().Status(); s.SnapshotIndex != 0 {
 					b.Errorf("the status is %+v", s)
 				}
 				b.propose(log, "x", 1)
-				warningtest.ExpectGone(t, warning.EmptySnapshot, observe(log))
+				warningtest.ExpectGone(t, warning.SnapshotFailing, observe(log))
 				time.Sleep(time.Second)
 				if log.Node().Status().SnapshotIndex == 0 {
 					b.Error("the first state with bytes was not saved")
@@ -84,113 +82,99 @@ func TestEmptySaveWarnsAfterTheFirstCommand(t *testing.T) {
 	})
 }
 
-func TestEmptySaveIsBackedUpWithAWarning(t *testing.T) {
-	inBubble(t, func(b *bubble) {
-		o, observe := b.observe("--max-data-bytes=0")
-		log, t := follow(b.open(o), new(latest).apply), b.T
-		b.propose(log, "", 1)
-		var backup bytes.Buffer
-		b.must(log.Node().Backup(b.Context(), &backup))
-		warningtest.Expect(t, warning.EmptySnapshot, observe(log))
-		if lines := observe(log).Log(); !strings.Contains(lines, "counts as empty in this backup") {
-			b.Errorf("the node has logged %s", lines)
-		}
-		log.Close()
-
-		o.Dir = b.TempDir()
-		b.must(drystone.Restore(o.Dir, &backup))
-		restored := latest{text{[]byte("old")}}
-		b.must(follow(b.open(o), restored.apply).Sync(b.Context()))
-		if len(restored.state) > 0 {
-			b.Errorf("the restored state is %q", restored.state)
-		}
-	})
+func TestEmptySaveFailsTheBackup(t *testing.T) {
+	t.Parallel()
+	for name, open := range map[string]func(*bubble, drystone.Options) *drystone.Log{
+		"Save": (*bubble).open,
+		"Freeze": func(b *bubble, o drystone.Options) *drystone.Log {
+			log := b.open(o)
+			log.UseFreeze()
+			return log
+		},
+		"OpenDiskLog": func(b *bubble, o drystone.Options) *drystone.Log { return b.openDisk(o, nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(b *bubble) {
+				var x latest
+				log := follow(open(b, b.options(1, 1)), func(e *drystone.Entry) {
+					if !e.Flush {
+						x.apply(e)
+					}
+					if name == "OpenDiskLog" && e.Freeze == nil {
+						e.Position()
+					}
+				})
+				b.must(log.Sync(b.Context()))
+				b.must(log.Node().Backup(b.Context(), io.Discard)) // no command has been applied
+				b.propose(log, "", 1)
+				err := log.Node().Backup(b.Context(), io.Discard)
+				if !strings.Contains(fmt.Sprint(err), "at least one byte") {
+					b.Errorf("Backup returns %v", err)
+				}
+				b.propose(log, "x", 1)
+				b.must(log.Node().Backup(b.Context(), io.Discard))
+			})
+		})
+	}
 }
 
-// The loop lacks UseFreeze, and has ignored Freeze while its state was empty.
-func TestEmptySaveWithAViewIsNeverEmpty(t *testing.T) {
+// The program's encoder gives up at the command "bad", and the program ignores that.
+func TestEmptySaveSparesTheContinuousBackup(t *testing.T) {
 	inBubble(t, func(b *bubble) {
+		folder := b.TempDir()
+		o := b.options(1, 1, "--backup-to="+folder, "--backup-every=1m", "--backup-keep=1m")
 		var x text
-		log := follow(b.open(b.options(1, 1)), func(e *drystone.Entry) {
-			if e.Save == nil || e.Freeze != nil && len(x.state) > 0 {
+		log := follow(b.open(o), func(e *drystone.Entry) {
+			if e.Save == nil || !bytes.HasSuffix(x.state, []byte("bad")) {
 				x.apply(e)
 			}
 		})
-		b.propose(log, "", 1)
-		b.must(log.Node().Backup(b.Context(), io.Discard))
-		b.propose(log, "x", 1)
-		err := log.Node().Backup(b.Context(), io.Discard)
-		if !strings.Contains(fmt.Sprint(err), "Log.UseFreeze") {
-			b.Errorf("Backup returns %v", err)
+		b.propose(log, "good", 1)
+		time.Sleep(2 * time.Minute)
+		b.propose(log, "bad", 1)
+		time.Sleep(5 * time.Minute)
+		log.Close()
+
+		fulls, err := filepath.Glob(filepath.Join(folder, "*", "full-*.backup"))
+		if err != nil || len(fulls) == 0 {
+			b.Fatalf("the full backups are %q: %v", fulls, err)
+		}
+		newest, err := os.ReadFile(fulls[len(fulls)-1])
+		b.must(err)
+		o = b.options(1, 1)
+		o.Dir = b.TempDir()
+		b.must(drystone.Restore(o.Dir, bytes.NewReader(newest)))
+		var restored text
+		b.must(follow(b.open(o), restored.apply).Sync(b.Context()))
+		if string(restored.state) != "good" {
+			b.Errorf("the newest full backup has the state %q", restored.state)
 		}
 	})
 }
 
-// floodMemory is the memory limit of flood, in bytes.
-const floodMemory = 32 << 20
-
-// flood is a program whose state is empty, except for a moment after every 1,000th command. It
-// proposes ten times its memory, and prints what the node has made of that.
-func flood() {
-	const writers, commandBytes = 4, 64 << 10
-	var lines warningtest.Log
-	log, err := drystone.OpenLog(drystone.Options{Dir: os.Args[1], Log: lines.Logger()})
-	if err != nil {
-		panic(err)
-	}
-	defer log.Close()
-	var applied int
-	var x text
-	follow(log, func(e *drystone.Entry) {
-		if e.Save != nil {
-			x.apply(e)
-			return
-		}
-		applied++
-		x.state = nil
-		if applied%1000 == 0 {
-			x.state = []byte("held")
-		}
-	})
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	defer cancel()
-	for tick := time.Tick(time.Millisecond); log.Node().Status().Health != client.HealthOK; {
-		<-tick
-	}
-	var all sync.WaitGroup
-	for range writers {
-		all.Go(func() {
-			command := make([]byte, commandBytes)
-			for range 10 * floodMemory / commandBytes / writers {
-				if _, err := log.Propose(ctx, command); err != nil {
-					panic(err)
-				}
-				if s := log.Node().Status(); s.Health != client.HealthOK {
-					panic(s.Reason)
-				}
-			}
+func TestEmptyViewOfAnAppFailsTheBackup(t *testing.T) {
+	inBubble(t, func(b *bubble) {
+		app := drystone.New[[]float64]("means")
+		add := drystone.Write(app, "add", func(s *[]float64, _ *drystone.Context, n int) (int, error) {
+			*s = append(*s, 1/float64(n))
+			return len(*s), nil
 		})
-	}
-	all.Wait()
-	// Propose retries a refused command, so only the metrics show a refusal.
-	var metrics strings.Builder
-	if err := log.Node().WriteMetrics(&metrics); err != nil {
-		panic(err)
-	}
-	fmt.Printf("applied: %d MiB, refused: %t, saved as empty: %t", applied*commandBytes>>20,
-		strings.Contains(metrics.String(), `"no_space"`),
-		strings.Contains(lines.String(), "counts as empty in this snapshot"))
-}
-
-func TestEmptySaveTakesTenTimesTheMemory(t *testing.T) {
-	t.Parallel()
-	c := exec.CommandContext(t.Context(), "floods", t.TempDir())
-	c.Env = append(os.Environ(), fmt.Sprint("GOMEMLIMIT=", floodMemory))
-	out, err := c.CombinedOutput()
-	t.Logf("memory: %d MiB, %s", floodMemory>>20, out)
-	if want := "applied: 320 MiB, refused: false, saved as empty: true"; string(out) != want {
-		t.Errorf("the program has ended with %v, want the output %q", err, want)
-	}
+		app.Snapshot(func(s *[]float64) io.WriterTo {
+			encoded, _ := json.Marshal(*s) // fails for an infinite value
+			return bytes.NewReader(encoded)
+		}, func(s *[]float64, from io.Reader) error { return json.NewDecoder(from).Decode(s) })
+		n, err := app.Start(b.options(1, 1))
+		b.must(err)
+		defer n.Close()
+		for _, divisor := range []int{2, 0} {
+			_, err := add.Call(b.Context(), n, divisor)
+			b.must(err)
+			err = n.Backup(b.Context(), io.Discard)
+			if strings.Contains(fmt.Sprint(err), "at least one byte") != (divisor == 0) {
+				b.Errorf("after a division by %d, Backup returns %v", divisor, err)
+			}
+		}
+	})
 }
 
 var errEncoder = errors.New("cannot encode it")

@@ -49,9 +49,6 @@ var (
 	// WriteReserve is the memory for the small writes that a service still accepts while it cannot
 	// save a snapshot.
 	WriteReserve = Share{1, 32}
-	// PostponedLog applies while snapshots are postponed because the program saved no bytes. Once the
-	// log since the last snapshot reaches this share, the next one can no longer be postponed.
-	PostponedLog = Share{1, 3}
 	RetainedLog  = Share{1, 6} // log that is kept for followers that are catching up
 
 	// Limits on clients.

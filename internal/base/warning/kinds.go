@@ -157,10 +157,6 @@ var (
 	LoopMistake = declare("loop_mistake", urgent,
 		"A service's loop [left `Restore` unread, or wrote a snapshot too late]"+
 			"(service-reference.md#mistakes-in-the-loop). Fix the program")
-	EmptySnapshot = declare("empty_snapshot", advisory,
-		"A service's loop [wrote nothing to `Save`]"+
-			"(service-reference.md#a-save-without-bytes), so the log grows, and the state "+
-			"may be lost. Save at least one byte")
 	LargePlainCollection = declare("large_plain_collection", advisory,
 		"A service's state has a large Go map or slice, which belongs in a `drystone.Map`")
 )

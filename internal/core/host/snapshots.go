@@ -24,12 +24,6 @@ type Snapshots struct {
 
 	retryAt uint64 // after the program's encoder has failed, none begins before then, in ms
 
-	// For Postpone.
-	durable     LogSize // what was applied before the newest that is on the disk
-	postponed   bool    // the last one had no bytes of the program's state
-	postponedTo uint64  // in ms
-	awaited     bool    // a follower needs the next one
-
 	// For ShouldYield.
 	applied   LogSize // the last that Begin was given
 	busyUntil uint64  // busyMs after that changed
@@ -51,9 +45,6 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	due = due || applied.Steps-s.saved.Steps >= maxReplaySteps+stepsPerSavedByte*s.LastBytes
 	// On a full disk, a snapshot frees the log before it, and what callers have deleted.
 	due = due || s.again || entries > 0 && disk.left >= api.SpaceLow
-	if s.postponed {
-		due = entries > 0 && now >= s.postponedTo || s.again || s.MustCompact(disk)
-	}
 	if !due || s.saving || now < s.pause && disk.free <= 2*s.free {
 		return false
 	}
@@ -62,7 +53,6 @@ func (s *Snapshots) Begin(now uint64, applied LogSize, disk DiskSpace) bool {
 	}
 	s.saved, s.again, s.saving, s.began = applied, false, true, now
 	s.wasFull, s.written = s.HeapFull, 0
-	s.postponed = false
 	return true
 }
 
@@ -158,8 +148,6 @@ func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
 	s.saving, s.again = false, s.again || noRoom
 	if !noRoom {
 		s.LastBytes = bytes
-		s.durable = s.saved
-		s.awaited = false
 	}
 	if disk.Full() {
 		s.pause, s.free = now+min(max(1000, pauses*(now-s.began)), longest), disk.free
@@ -169,49 +157,16 @@ func (s *Snapshots) End(now uint64, bytes int64, noRoom bool, disk DiskSpace) {
 // RetryLater makes a snapshot due after a backoff, which it returns in ms. Call it when the
 // program's encoder has failed after running for tookMs. A later write may fix the state.
 func (s *Snapshots) RetryLater(now, tookMs uint64) (backoffMs uint64) {
-	backoffMs = snapshotBackoff(tookMs)
+	const minBackoffMs, maxBackoffMs, backoffFactor = 1000, 60_000, 10
+	backoffMs = min(max(minBackoffMs, backoffFactor*tookMs), maxBackoffMs)
 	s.again = true
 	s.retryAt = now + backoffMs
 	return backoffMs
 }
 
-// snapshotBackoff returns the time in ms between two calls of an encoder that has run for tookMs.
-func snapshotBackoff(tookMs uint64) uint64 {
-	const minBackoffMs, maxBackoffMs, backoffFactor = 1000, 60_000, 10
-	return min(max(minBackoffMs, backoffFactor*tookMs), maxBackoffMs)
-}
-
-// Postpone records that the last snapshot had no bytes of the program's state. Call it in place of
-// End, or after End if the snapshot was saved all the same. The next one is due when a later entry
-// may have changed the state, after a backoff that Postpone returns in ms, or once MustCompact.
-func (s *Snapshots) Postpone(now uint64) (backoffMs uint64) {
-	backoffMs = snapshotBackoff(now - s.began)
-	s.saving = false
-	s.postponed = true
-	s.postponedTo = now + backoffMs
-	return backoffMs
-}
-
-// MustCompact reports whether a snapshot can no longer be postponed, because the log since the last
-// one would soon make this node refuse writes, or because a follower cannot catch up without it.
-func (s *Snapshots) MustCompact(disk DiskSpace) bool {
-	if s.awaited {
-		return true
-	}
-	if s.applied == s.durable {
-		return false
-	}
-	inMemory := s.applied.HeapBytes - s.durable.HeapBytes
-	fillsHeap := s.Heap.Limit > 0 && inMemory >= shares.PostponedLog.Of(s.Heap.Limit) ||
-		s.Heap.Low() && inMemory >= shares.EmbeddedNode.Of(s.Heap.Limit)
-	fillsDisk := disk.isNearlyFull() && s.applied.Bytes-s.durable.Bytes >= disk.Segment
-	return fillsHeap || fillsDisk || s.HeapFull || disk.Full()
-}
-
 // Restored says that a received snapshot of so many bytes has replaced the state.
 func (s *Snapshots) Restored(applied LogSize, bytes int64) {
 	s.saved = applied
-	s.durable = applied
 	s.LastBytes = bytes
 }
 
@@ -220,9 +175,3 @@ func (s *Snapshots) Idle() bool { return !s.saving && !s.again }
 
 // Damaged says that the newest snapshot is damaged. The state is whole, so another one is saved.
 func (s *Snapshots) Damaged() { s.again = true }
-
-// DamagedForFollower is like Damaged, for a snapshot that a follower needs to catch up.
-func (s *Snapshots) DamagedForFollower() {
-	s.again = true
-	s.awaited = true
-}

@@ -109,11 +109,5 @@ func (s *DiskSpace) logLeft(room int64) api.Space {
 // Full says whether some use has found no room. It is tried again after FullPauseMs.
 func (s *DiskSpace) Full() bool { return s.full != 0 }
 
-// isNearlyFull reports whether a few more segments of the log would make the node refuse large
-// requests. The free space is 0 until it is known.
-func (s *DiskSpace) isNearlyFull() bool {
-	return s.free > 0 && s.free < 2*api.MaxRequestBytes+3*s.Segment
-}
-
 // Left says for which requests there is space.
 func (s *DiskSpace) Left() api.Space { return s.left }

@@ -75,11 +75,6 @@ type Traits struct {
 	// SnapshotOnce is like Machine.Snapshot, but its result is written at most once, and so can free
 	// its memory as it goes.
 	SnapshotOnce func() io.WriterTo
-	// SavedNothing reports whether the last Snapshot or Quota.Measure got no bytes from a program that
-	// has applied commands. The program's state may be empty, but the program may also have failed to
-	// write it. The node cannot tell which, so it postpones that snapshot. Any goroutine may call
-	// SavedNothing.
-	SavedNothing func() bool
 	// Verify returns an error if the machine's replay of the log has given a wrong state. The node
 	// calls it before each snapshot and full backup, and then saves neither.
 	Verify func() error

@@ -122,6 +122,8 @@ func (m inMemory) run(p *Process) {
 	}
 }
 
+func skipRestore(*state, io.Reader) error { return nil }
+
 func listing(reply func() any) func(*Process) {
 	return inMemory{list: func(*state) string { return fmt.Sprint(reply()) }}.run
 }
@@ -272,6 +274,17 @@ func TestFaultyLoops(t *testing.T) {
 				break
 			}
 		}, []string{`fails at commands[0] = "add a"`, "has ended"}},
+		"Save without bytes": {
+			inMemory{save: func(*state, io.Writer) error { return nil }, restore: skipRestore}.run,
+			[]string{"wrote nothing to Entry.Save", "at least one byte"},
+		},
+		"Freeze without bytes": {
+			inMemory{
+				view: (*state).clone, save: func(*state, io.Writer) error { return nil },
+				restore: skipRestore,
+			}.run,
+			[]string{"Entry.Freeze wrote nothing", "at least one byte"},
+		},
 		"no loop": {func(p *Process) { p.OpenLog() }, []string{"returns before its loop has begun"}},
 		"go":      {func(p *Process) { go inMemory{}.run(p) }, []string{"without `go`"}},
 		"Propose": {func(p *Process) {

@@ -205,9 +205,6 @@ func (r *replica) freeze() *view {
 	if !done {
 		return &view{}
 	}
-	if savedNothing := m.Traits().SavedNothing; savedNothing != nil && savedNothing() {
-		r.checker.warn(warningEmptySave)
-	}
 	r.views = append(r.views, v)
 	return v
 }

@@ -28,10 +28,6 @@ func (s scenario) logIndex(count int) uint64 {
 	return uint64(count + 1)
 }
 
-const warningEmptySave = "the loop wrote nothing to Entry.Save after a command. A node cannot " +
-	"tell that from a mistake, so it warns and postpones its snapshots: save at least one byte, " +
-	"even for an empty state"
-
 var plain = scenario{story: "has only applied the commands", stepwise: true}
 
 const (

@@ -31,9 +31,8 @@ type LogMachine struct {
 	results    uint64        // running hash of all commands and their results
 	savedBytes atomic.Uint64 // see statemachine.Quota.SavedBytes
 
-	mistake      Mistake
-	hasCommands  bool        // at least one command has been applied to the state
-	savedNothing atomic.Bool // see statemachine.Traits.SavedNothing
+	mistake    Mistake
+	needsBytes bool // the state may have data, so a snapshot without bytes fails
 }
 
 // LogLoop is the user's loop over Log.Committed.
@@ -120,7 +119,7 @@ var Sync = operation.Description{
 func (m *LogMachine) Apply(ctx *statemachine.Context, command []byte) statemachine.Outcome {
 	reply := m.Loop.Deliver(LogTask{Index: ctx.Index, Command: bytes.Clone(command)})
 	m.results = statemachine.HashBytes(statemachine.HashBytes(m.results, command), reply)
-	m.hasCommands = true
+	m.needsBytes = true
 	return statemachine.Outcome{Reply: reply}
 }
 
@@ -139,7 +138,6 @@ func (m *LogMachine) Traits() statemachine.Traits {
 		Hashing: statemachine.Hashing{Hash: m.Hash, Compared: true},
 		Quota:   statemachine.Quota{Measure: m.Measure, SavedBytes: m.savedBytes.Load},
 		Frees:   m.Frees, Run: m.Run, Lists: true, Warnings: m.mistake.Warnings,
-		SavedNothing: m.savedNothing.Load,
 	}
 }
 
@@ -153,12 +151,7 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 	saved := &chunkBuffer{}
 	_, _ = saved.Write(head) // cannot fail
 	var frozen io.WriterTo
-	var isEmpty bool
-	m.Run(func() { frozen, isEmpty = m.freezeOrSave(head, saved) })
-	if isEmpty {
-		frozen, isEmpty = m.probe(saved)
-	}
-	m.savedNothing.Store(isEmpty && m.hasCommands)
+	m.Run(func() { frozen = m.freezeOrSave(head, saved) })
 	if frozen != nil {
 		return logSnapshot{frozen, m}
 	}
@@ -168,26 +161,28 @@ func (m *LogMachine) Snapshot() io.WriterTo {
 // freezeOrSave obtains the state of the user's loop. It must be called within Run.
 //
 // If the loop uses Entry.Freeze, frozen is a snapshot that writes head and then the frozen state.
-// Otherwise the loop writes its state through Entry.Save to the writer to, and frozen is nil. After
-// a Mistake or Entry.Fail, frozen is a snapshot whose WriteTo fails. isEmpty is true if the loop
-// wrote no bytes to Save, and did not fail.
-func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo, isEmpty bool) {
+// Otherwise the loop writes its state through Entry.Save to the writer to, and frozen is nil. If
+// the loop has failed to provide its state, frozen is a snapshot whose WriteTo fails.
+func (m *LogMachine) freezeOrSave(head []byte, to io.Writer) (frozen io.WriterTo) {
 	if err := m.mistake.snapshotError(); err != nil {
-		return failedView{err}, false
+		return failedView{err}
 	}
 	loop := &snapshotLoop{LogLoop: m.Loop}
 	if views := m.Views(); views != nil {
-		view := views.freeze(loop, head, &m.mistake)
+		view := views.freeze(loop, head, &m.mistake, m.needsBytes)
 		if loop.err != nil {
 			view.Discard()
-			return failedView{loop.err}, false
+			return failedView{loop.err}
 		}
-		return view, false
+		return view
 	}
 	lent := &lentWriter{to: to}
 	loop.Deliver(LogTask{Save: lent})
 	lent.revoke(&m.mistake)
-	return loop.judgeSave(lent.written)
+	if err := loop.judgeSave(lent.written, m.needsBytes); err != nil {
+		return failedView{err}
+	}
+	return nil
 }
 
 // logSnapshot is the snapshot of a LogMachine. It records the size of the program's state.
@@ -214,9 +209,7 @@ func (s logSnapshot) WriteTo(to io.Writer) (int64, error) {
 func (m *LogMachine) Measure() func(canceled func() error) (uint64, error) {
 	var counter byteCounter
 	var frozen io.WriterTo
-	var isEmpty bool
-	m.Run(func() { frozen, isEmpty = m.freezeOrSave(nil, &counter) })
-	m.savedNothing.Store(isEmpty && m.hasCommands)
+	m.Run(func() { frozen = m.freezeOrSave(nil, &counter) })
 	return func(canceled func() error) (size uint64, err error) {
 		if frozen != nil {
 			counter.canceled = canceled
@@ -251,13 +244,13 @@ func (m *LogMachine) Restore(from io.Reader) error {
 	if views := m.Views(); views != nil {
 		views.Abandon()
 	}
+	m.needsBytes = false // the check of the restore compares the size of the state itself
 	if err := m.Loop.Run(func() { m.restore(state) }); err != nil {
 		return err
 	}
 	m.results = binary.LittleEndian.Uint64(results[:])
-	m.hasCommands = m.results != 0
+	m.needsBytes = size > 0
 	m.savedBytes.Store(uint64(size))
-	m.savedNothing.Store(false)
 	return nil
 }
 
@@ -274,7 +267,7 @@ func (m *LogMachine) restore(state io.Reader) {
 // writeState writes the loop's state synchronously, even if the loop uses Entry.Freeze. It must be
 // called within Run.
 func (m *LogMachine) writeState(to io.Writer) (err error) {
-	if frozen, _ := m.freezeOrSave(nil, to); frozen != nil {
+	if frozen := m.freezeOrSave(nil, to); frozen != nil {
 		_, err = frozen.WriteTo(to)
 	}
 	return err

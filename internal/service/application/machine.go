@@ -30,6 +30,7 @@ type Machine struct {
 	heapTight    bool                 // see SetHeapTight
 	fatal        error                // why this node must stop, or nil
 
+	isRestoredEmpty bool // App.Restore has made the state from no bytes, and no write has followed
 	comparesResults bool // the current comparison was started with compareResults
 
 	// previousCheckpointTime is how long the checkpoint before the current one took to make.
@@ -112,6 +113,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.
 func (m *Machine) runStep(ctx *statemachine.Context, kind stepKind, command []byte) (reply []byte) {
 	m.Op++
 	m.restoredHash = 0
+	m.isRestoredEmpty = m.isRestoredEmpty && kind == stepFeatures
 	m.Exact = m.Exact || ctx.Rules().ExactEncoding
 	switch kind {
 	case stepCommand:

@@ -15,14 +15,19 @@ import (
 // fails. The node then keeps its earlier snapshots and its log, from which a corrected program gets
 // the whole state.
 //
-// If the loop writes no bytes to Entry.Save, that may be a mistake, or the state may be empty. The
-// machine reports this case through statemachine.Traits.SavedNothing, and the node keeps its log
-// for as long as it can.
+// A snapshot without any bytes fails too, because a program that ignores its encoder's error writes
+// just that. The exception is a state that is known to be empty: one to which no command has been
+// applied since the start, or since it was restored from no bytes.
 
 var (
 	errSaveTakenForCommand = &statemachine.EncoderError{Cause: "the loop over Log.Committed took an " +
 		"entry with Save for a command: it must write its state to Entry.Save and not call " +
 		"Entry.Reply, or the program must call Log.UseFreeze before the loop begins"}
+	errEmptySave = &statemachine.EncoderError{Cause: "the loop over Log.Committed wrote nothing to " +
+		"Entry.Save: it must save at least one byte, even for an empty state, and pass an encoder's " +
+		"error to Entry.Fail. If the loop expects Entry.Freeze, the program must call Log.UseFreeze"}
+	errEmptyView = &statemachine.EncoderError{Cause: "the function of Entry.Freeze wrote nothing: " +
+		"it must write at least one byte, even for an empty state, and return its encoder's error"}
 	errLateWrite = errors.New("the program wrote a snapshot after the node had taken it as " +
 		"complete: all writes must be done before the loop's body ends, or before the function of " +
 		"Entry.Freeze returns")
@@ -102,35 +107,16 @@ func (l *snapshotLoop) Deliver(task LogTask) []byte {
 	return reply
 }
 
-// judgeSave checks the loop's response to an entry with Save. written is the number of bytes that
-// the loop wrote. If the loop called Entry.Fail, or replied as if to a command and wrote nothing,
-// failed is a snapshot whose WriteTo fails. Otherwise failed is nil, and isEmpty reports whether
-// the loop wrote nothing.
-func (l *snapshotLoop) judgeSave(written int64) (failed io.WriterTo, isEmpty bool) {
+// judgeSave returns the error of the loop's response to an entry with Save, or nil. written is the
+// number of bytes that the loop wrote, which may be 0 unless needsBytes is set.
+func (l *snapshotLoop) judgeSave(written int64, needsBytes bool) error {
 	switch {
 	case l.err != nil:
-		return failedView{l.err}, false
-	case l.hasReply && written == 0:
-		return failedView{errSaveTakenForCommand}, false
+		return l.err
+	case written == 0 && l.hasReply:
+		return errSaveTakenForCommand
+	case written == 0 && needsBytes:
+		return errEmptySave
 	}
-	return nil, written == 0
-}
-
-// probe finds out why the loop has written nothing to Save: its state may be empty, or it may
-// expect Entry.Freeze although the program has not called Log.UseFreeze. probe delivers an entry
-// with both Save and Freeze. If the loop provides a state through Freeze, probe returns a snapshot
-// that fails. Otherwise it returns the results of judgeSave.
-func (m *LogMachine) probe(to io.Writer) (failed io.WriterTo, isEmpty bool) {
-	loop, lent := &snapshotLoop{LogLoop: m.Loop}, &lentWriter{to: to}
-	var write func(io.Writer) error
-	m.Run(func() {
-		write = requestView(loop, LogTask{Save: lent})
-		lent.revoke(&m.mistake)
-	})
-	if write != nil {
-		if written, err := statemachine.Encode(io.Discard, write); written > 0 || err != nil {
-			return failedView{errSaveTakenForCommand}, false
-		}
-	}
-	return loop.judgeSave(lent.written)
+	return nil
 }

@@ -36,14 +36,32 @@ func mustType[T any]() *exact.Type {
 type snapshot struct {
 	header []byte
 	state  io.WriterTo
+
+	needsBytes bool // WriteTo fails if state writes nothing
 }
+
+var errEmptyCustomView = &statemachine.EncoderError{Cause: "the view of App.Snapshot wrote " +
+	"nothing: it must write at least one byte, even for an empty state, and its WriteTo must " +
+	"return the encoder's error"}
 
 // Snapshot returns a point-in-time view of the state. Another goroutine can write the view out
 // while more commands are applied.
 func (m *Machine) Snapshot() io.WriterTo {
 	h := snapshotHeader{replicated: m.replicated, Due: m.due, Hash: m.Hash()}
 	h.ReplayDiffersAt = m.snapshotMark()
-	return &snapshot{header: snapshotHeaderType.Append(nil, &h), state: m.freeze()}
+	return &snapshot{
+		header: snapshotHeaderType.Append(nil, &h), state: m.freeze(), needsBytes: m.needsBytes(),
+	}
+}
+
+// needsBytes reports whether a view of App.Freeze without any bytes would lose data. Encoders such
+// as protobuf's write nothing for the zero state, which is harmless.
+func (m *Machine) needsBytes() bool {
+	if m.app.Freeze == nil || m.isRestoredEmpty {
+		return false
+	}
+	_, hasData := findDifference(m.app.newState(), m.state)
+	return hasData
 }
 
 // freeze returns a point-in-time view of the application's state. It first takes a checkpoint,
@@ -94,6 +112,9 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 		_, err := s.state.WriteTo(w)
 		return err
 	})
+	if err == nil && stateBytes == 0 && s.needsBytes {
+		err = errEmptyCustomView
+	}
 	return int64(headerBytes) + stateBytes, err
 }
 
@@ -111,8 +132,10 @@ func (m *Machine) Restore(from io.Reader) error {
 	if err := m.app.checkCompatible(&h.Members); err != nil {
 		return err
 	}
+	var isEmpty bool
 	switch {
 	case m.app.Restore != nil:
+		from, isEmpty = PeekEmpty(from)
 		if err = m.app.Restore(state, from); err == nil {
 			_, err = io.Copy(io.Discard, from) // reading to the end verifies the checksum
 		}
@@ -127,6 +150,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	}
 	m.state, m.replicated, m.due, m.undo = state, h.replicated, h.Due, undoLog{}
 	m.restoredHash, m.stateHash = h.Hash, nil
+	m.isRestoredEmpty = isEmpty
 	m.recorded = nil
 	m.instance.advanceVerdict(replayEvent{snapshotRestored, h.ReplayDiffersAt})
 	m.logSplit(false)

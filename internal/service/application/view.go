@@ -32,6 +32,8 @@ type view struct {
 	mistake *Mistake
 	relay   *relay
 	started atomic.Bool
+
+	needsBytes bool // the snapshot fails if write writes nothing
 }
 
 // start calls the view's function on a new goroutine. It returns false, and does nothing, if the
@@ -52,11 +54,14 @@ func (v *view) encode(to io.Writer) error {
 	_, _ = to.Write(v.head) // Encode reports a failed write, and v.write must run in any case
 	lent := &lentWriter{to: to}
 	defer lent.revoke(nil)
-	err := v.write(lent)
-	if err == nil {
-		lent.revoke(v.mistake)
+	if err := v.write(lent); err != nil {
+		return err
 	}
-	return err
+	lent.revoke(v.mistake)
+	if lent.written == 0 && v.needsBytes {
+		return errEmptyView
+	}
+	return nil
 }
 
 // abandon makes the writes of the view's function fail. If the function has not been started yet,
@@ -69,10 +74,10 @@ func (v *view) abandon() {
 // requestView delivers a task with Freeze, and returns the function that the loop has passed to
 // Entry.Freeze, or nil. If the loop passes a second function, or passes one after its body has
 // ended, that function is called with a failing writer, only so that it releases its view.
-func requestView(loop LogLoop, task LogTask) func(io.Writer) error {
+func requestView(loop LogLoop) func(io.Writer) error {
 	var closed atomic.Bool
 	first := make(chan func(io.Writer) error, 1)
-	task.Freeze = func(write func(io.Writer) error) {
+	freeze := func(write func(io.Writer) error) {
 		if closed.Swap(true) {
 			go statemachine.Encode(failingWriter{errExtraFreeze}, write)
 			return
@@ -84,7 +89,7 @@ func requestView(loop LogLoop, task LogTask) func(io.Writer) error {
 			go statemachine.Encode(failingWriter{statemachine.ErrAbandoned}, <-first)
 		}
 	}()
-	loop.Deliver(task)
+	loop.Deliver(LogTask{Freeze: freeze})
 	if closed.Swap(true) {
 		return <-first
 	}
@@ -104,13 +109,19 @@ type Views struct {
 
 // Freeze asks the loop for a view of its state, and returns a snapshot that writes head and then
 // that state. The snapshot can be written once, and fails if a mistake of the loop has been
-// recorded. Freeze must be called within LogLoop.Run.
-func (all *Views) Freeze(loop LogLoop, head []byte, mistake *Mistake) io.WriterTo {
-	return all.freeze(loop, head, mistake)
+// recorded, or if needsBytes is set and the state has no bytes. Freeze must be called within
+// LogLoop.Run.
+func (all *Views) Freeze(loop LogLoop, head []byte, mistake *Mistake, needsBytes bool) io.WriterTo {
+	return all.freeze(loop, head, mistake, needsBytes)
 }
 
-func (all *Views) freeze(loop LogLoop, head []byte, mistake *Mistake) *viewSnapshot {
-	v := &view{write: requestView(loop, LogTask{}), head: head, mistake: mistake, relay: newRelay()}
+func (all *Views) freeze(
+	loop LogLoop, head []byte, mistake *Mistake, needsBytes bool,
+) *viewSnapshot {
+	v := &view{
+		write: requestView(loop), head: head, mistake: mistake, relay: newRelay(),
+		needsBytes: needsBytes,
+	}
 	if v.write == nil {
 		v.write = func(io.Writer) error { return errNoFreeze }
 	}

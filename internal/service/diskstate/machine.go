@@ -43,6 +43,8 @@ type Machine struct {
 	results  uint64 // running hash of all commands and their results
 	saved    uint64 // the op of the last snapshot
 	hasWhole bool   // the node's newest snapshot may have the whole state
+
+	needsBytes bool // the state may have data, so a snapshot without bytes fails
 }
 
 // New returns the machine of an application. stored is the position that the application has
@@ -63,6 +65,7 @@ func (m *Machine) Open(dir disk.Dir, cluster, incarnation string) (err error) {
 	m.owner, m.replayed = cluster+"/"+incarnation, records{}
 	m.begun, m.applied, m.results, m.saved = false, 0, 0, 0
 	m.inherited = ""
+	m.needsBytes = false
 	m.journal, err = openJournal(dir, m.replayed)
 	if err != nil {
 		return err
@@ -93,6 +96,7 @@ func (m *Machine) Apply(ctx *statemachine.Context, command []byte) statemachine.
 			"move the program's files away, so that the node gets the state anew"))
 	}
 	m.applied = ctx.Op
+	m.needsBytes = true
 	return statemachine.Outcome{Reply: reply}
 }
 

@@ -57,7 +57,7 @@ func (m *Machine) replace(restored position, state io.Reader) error {
 	reader := application.NewRestoreReader(state)
 	m.store(application.LogTask{Restore: reader.Buffered()})
 	return reader.Verify(func(to io.Writer) error {
-		_, err := m.views.Freeze(m.loop, nil, &m.mistake).WriteTo(to)
+		_, err := m.views.Freeze(m.loop, nil, &m.mistake, false).WriteTo(to)
 		return err
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/core/statemachine"
+	"github.com/drystone-store/drystone/internal/service/application"
 )
 
 // Snapshot returns the whole state, in the format of an application.LogMachine.
@@ -17,7 +18,7 @@ func (m *Machine) Snapshot() (whole io.WriterTo) {
 	m.Run(func() {
 		m.begin()
 		head := binary.LittleEndian.AppendUint64(nil, m.results)
-		whole = m.views.Freeze(m.loop, head, &m.mistake)
+		whole = m.views.Freeze(m.loop, head, &m.mistake, m.needsBytes)
 	})
 	m.hasWhole = true // the node may save this snapshot: a restored cluster does, as its first
 	return whole
@@ -72,6 +73,7 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	if _, err := io.ReadFull(from, results[:]); err != nil {
 		return err
 	}
+	from, isEmpty := application.PeekEmpty(from)
 	var err error
 	if isReference {
 		if m.at.owner == "" {
@@ -89,6 +91,10 @@ func (m *Machine) RestoreAt(op uint64, from io.Reader, isReference bool) error {
 	}
 	m.begun, m.applied, m.hasWhole = true, op, !isReference
 	m.results = binary.LittleEndian.Uint64(results[:])
+	m.needsBytes = !isEmpty
+	if isReference {
+		m.needsBytes = m.results != 0
+	}
 	return nil
 }
 
