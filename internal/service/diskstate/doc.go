@@ -35,8 +35,9 @@
 //   - A position of another history, as after two copies of a directory have both taken commands,
 //     or after a directory from before a restore was put back. So a position names its history: the
 //     hash of its commands, and the directories that came before its owner. CheckLog stops the node
-//     if the log has other commands, or if the directory is one of those. It cannot compare a
-//     position that is older than the node's snapshot, which counts as too old.
+//     if the log has other commands, or if the directory is one of those and the owner is not just
+//     another member of its cluster. It cannot compare a position that is older than the node's
+//     snapshot, which counts as too old.
 //   - The position of a Restore whose stream has failed. The loop may have mistaken that error for
 //     the end of the stream. So the node keeps that position in a file, the restore mark, until the
 //     loop has had the whole stream, and a start discards a position that equals the mark. Release

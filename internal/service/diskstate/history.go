@@ -81,11 +81,14 @@ func (m *Machine) loadAncestry(cluster string) error {
 func (m *Machine) precedesPosition(cluster string, id storage.Identity) bool {
 	stored := m.at.history
 	wasOwner := slices.Contains(stored.formerOwners, hashName(m.owner))
-	wasRestored := stored.origin == hashName(cluster) ||
-		slices.Contains(stored.formerOwners, hashName(cluster))
-	wasReplaced := strings.HasPrefix(m.at.owner, cluster+"/") && stored.node == id.Node &&
-		id.Admitted < stored.admitted
-	return wasOwner || wasRestored || wasReplaced
+	if !strings.HasPrefix(m.at.owner, cluster+"/") {
+		wasRestored := stored.origin == hashName(cluster) ||
+			slices.Contains(stored.formerOwners, hashName(cluster))
+		return wasOwner || wasRestored
+	}
+	// Within a cluster, only a replacement supersedes a directory. The database of another member is
+	// a mere copy, even if it was once copied from this directory.
+	return stored.node == id.Node && (wasOwner || id.Admitted < stored.admitted)
 }
 
 func (h *history) encode() []byte {

@@ -137,3 +137,23 @@ func TestReplacementIsNeverAnOlderDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyFromAnotherMemberIsNoOtherHistory(t *testing.T) {
+	formerOwners := []uint64{hashName("a/one"), hashName("a")}
+	for _, c := range []struct {
+		name, owner string
+		node        uint64
+		want        bool
+	}{
+		{"another member", "a/two", 2, false},
+		{"the replacement", "a/two", 1, true},
+		{"the same node of another cluster", "b/two", 1, true},
+		{"another node of another cluster", "b/two", 2, true},
+	} {
+		stored := &history{ancestry: ancestry{node: c.node, admitted: 9, formerOwners: formerOwners}}
+		m := &Machine{owner: "a/one", at: position{owner: c.owner, history: stored}}
+		if m.precedesPosition("a", storage.Identity{Node: 1}) != c.want {
+			t.Errorf("the database of %s: want %t", c.name, c.want)
+		}
+	}
+}
