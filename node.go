@@ -91,10 +91,10 @@ func (n *Node) With(o client.CallOptions) Caller { return n.calls.With(o) }
 // ServeHTTP serves the operations at /v1/NAME, and the routes that every node has, such as
 // /v1/status. To mount the node below a path in your own server, wrap it in http.StripPrefix.
 //
-// Without --tokens or --insecure-bind in Options.Flags, a request gets only the role write if it
-// arrives at an address other than loopback, or has the header Forwarded, X-Forwarded-For or
-// X-Real-IP. It can then call every operation, but cannot take a backup or change the members or
-// the settings. At the node of a [Log], it gets only the role read, and so cannot propose commands.
+// Without --tokens or --insecure-bind in Options.Flags, every request gets only the role write,
+// even on loopback. It can then call every operation, but cannot take a backup or change the
+// members or the settings. At the node of a [Log], it gets only the role read, and so cannot
+// propose commands. An operator uses a token, the port of Options.HTTP, or the methods of Node.
 func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.server.Handler().ServeHTTP(w, r)
 }

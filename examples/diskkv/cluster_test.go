@@ -31,12 +31,14 @@ const timeout = 5 * time.Minute
 type node struct {
 	t               testing.TB
 	dir, peer, http string
+	admin           string
 	args            []string
 	process         *exec.Cmd
 }
 
 func newNode(t testing.TB) *node {
 	n := &node{t: t, dir: t.TempDir(), peer: freeAddress(t), http: freeAddress(t)}
+	n.admin = freeAddress(t)
 	t.Cleanup(func() {
 		if n.kill(); t.Failed() {
 			t.Logf("the log of %s ends with\n%s", n.args, n.log()[max(0, len(n.log())-3000):])
@@ -87,7 +89,7 @@ func startAll(nodes []*node) []*node {
 func (n *node) start() {
 	const limited = `ulimit -d 524288 && exec "$@" 2>>"$0/output"`
 	n.process = exec.Command("sh", append([]string{"-c", limited, n.dir, os.Args[0],
-		"-dir", n.dir, "-http", n.http}, n.args...)...)
+		"-dir", n.dir, "-http", n.http, "-admin", n.admin}, n.args...)...)
 	n.process.Env = append(os.Environ(), "RUN_DISKKV=1")
 	must(n.process.Start())
 }
@@ -156,7 +158,7 @@ func (n *node) status() client.Status {
 
 // backup downloads a backup.
 func (n *node) backup(to io.Writer) {
-	response, err := http.Get("http://" + n.http + "/v1/backup")
+	response, err := http.Get("http://" + n.admin + "/v1/backup")
 	must(err)
 	defer response.Body.Close()
 	if _, err := io.Copy(to, response.Body); err != nil || response.StatusCode != http.StatusOK {

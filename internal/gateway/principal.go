@@ -18,26 +18,26 @@ type Principal struct {
 	Prefix string // the caller may only use object names that start with this prefix
 	Role   operation.Role
 
-	isRemote bool            // see Gateway.RemotePrincipal
-	valid    context.Context // cancelled when the token is revoked; nil without a token
+	isMounted bool            // see Gateway.MountedPrincipal
+	valid     context.Context // cancelled when the token is revoked; nil without a token
 }
 
 // Trusted is the principal that may call every operation. It stands for a caller in the same
 // process, and for any caller of a node that does not require tokens.
 var Trusted = Principal{Role: operation.Admin}
 
-// RemotePrincipal returns the principal of a caller without a token that reaches the node from
-// another machine, through the HTTP server of the program that has mounted the node. It may call the
-// application's operations, but may not submit raw commands.
-func (g *Gateway) RemotePrincipal() Principal {
+// MountedPrincipal returns the principal of a caller without a token that reaches the node through
+// the HTTP server of the program that has mounted it. It may call the application's operations, but
+// may not submit raw commands.
+func (g *Gateway) MountedPrincipal() Principal {
 	if g.Application().HasRawCommands {
-		return Principal{Role: operation.Reader, isRemote: true}
+		return Principal{Role: operation.Reader, isMounted: true}
 	}
-	return Principal{Role: operation.Writer, isRemote: true}
+	return Principal{Role: operation.Writer, isMounted: true}
 }
 
-// IsRemote reports whether the principal comes from Gateway.RemotePrincipal.
-func (p *Principal) IsRemote() bool { return p.isRemote }
+// IsMounted reports whether the principal comes from Gateway.MountedPrincipal.
+func (p *Principal) IsMounted() bool { return p.isMounted }
 
 // Principal returns the call's caller.
 func (c *Call) Principal() Principal { return c.caller.Principal }
@@ -118,12 +118,12 @@ func (p *Principal) CheckRole(needs operation.Role) *Error {
 		return NewError(CodeUnauthenticated, "")
 	case p.Revoked():
 		return revoked()
-	case !p.Role.Includes(needs) && p.isRemote:
+	case !p.Role.Includes(needs) && p.isMounted:
 		return Errorf(api.CodeForbidden, "The request needs the role %s. Without a token, a request "+
-			"to a mounted node has the role %s, unless it arrives at a loopback address and not through "+
-			"a proxy. To allow more, start the node with --tokens, or with --insecure-bind if you trust "+
-			"every caller.", needs, p.Role).
-			Advise("Add one of these flags to Options.Flags, or send the request to a loopback address.")
+			"to a mounted node has the role %s, even on loopback. To allow more, start the node with "+
+			"--tokens, or with --insecure-bind if you trust every caller.", needs, p.Role).
+			Advise("Add one of these flags to Options.Flags, or set Options.HTTP to a loopback address " +
+				"and send the request there.")
 	case !p.Role.Includes(needs):
 		return Errorf(api.CodeForbidden, "The request needs the role %s, and the token has the role %s.",
 			needs, p.Role)

@@ -146,7 +146,7 @@ func (p *Plan) tune() {
 	config.Backup = in.backup.options()
 	config.QueueMetrics, config.Queues = in.queueMetrics, in.Queues
 	config.Tokens = in.tokensFile()
-	config.RestrictRemote = !in.insecureBind
+	config.RestrictMounted = !in.insecureBind
 	in.tls.tune(config)
 	c.Version, c.Flags = in.Version, in.Given
 	c.Heartbeat, c.Election, c.DiskTimeout = in.heartbeat, in.election, in.diskTimeout

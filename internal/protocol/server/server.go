@@ -68,8 +68,8 @@ type Config struct {
 	// AllowPlain lets the ports that have TLS serve plain connections too, and serves a request
 	// without a known token as if Tokens were empty.
 	AllowPlain bool
-	// RestrictRemote limits the remote callers of Server.Handler; see web.Config.RestrictRemote.
-	RestrictRemote bool
+	// RestrictMounted limits the callers of Server.Handler; see web.Config.RestrictMounted.
+	RestrictMounted bool
 
 	// Supervisor kills, pauses or starts the process of a node of this cluster, for fault injection.
 	// If it is nil, requests for such faults are refused.
@@ -229,7 +229,7 @@ func Start(c Config) (*Server, error) {
 		Metrics: s.scrape, Profiles: c.Profiles,
 		Others: s.otherNodes(), AllowPlain: c.AllowPlain, TLSOnly: c.requiresTLS(),
 		HasTokens: c.Tokens != "", AnyPeerAddress: c.Node.Dial != nil,
-		RestrictRemote: c.RestrictRemote,
+		RestrictMounted: c.RestrictMounted,
 	})
 	s.declareRequests()
 	s.startBackup(&c)

@@ -42,9 +42,10 @@ type Config struct {
 	AllowPlain bool
 	// HasTokens makes PlainRequests count the requests that are served without a known token.
 	HasTokens bool
-	// RestrictRemote replaces the principal gateway.Trusted with Gateway.RemotePrincipal for a request
-	// that another HTTP server has received from another machine, or through a proxy.
-	RestrictRemote bool
+	// RestrictMounted replaces the principal gateway.Trusted with Gateway.MountedPrincipal for
+	// each request that another HTTP server has received. Even on loopback such a request may be a
+	// stranger's, because a proxy need not add any header.
+	RestrictMounted bool
 	// AnyPeerAddress accepts any string as the peer address of a new member, not only host:port.
 	AnyPeerAddress bool
 	// TLSOnly sends requests to other nodes over TLS, whatever scheme they advertise.

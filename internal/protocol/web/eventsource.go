@@ -63,3 +63,13 @@ func (x *Exchange) deferEventSource(e *gateway.Error) {
 	}
 	ctxtime.Sleep(x.r.Context(), emptyStreamDuration)
 }
+
+// isForwarded reports whether a request has a header that shows that it has come through a proxy.
+func isForwarded(r *http.Request) bool {
+	for _, name := range [...]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
+		if r.Header[name] != nil {
+			return true
+		}
+	}
+	return false
+}

@@ -60,9 +60,8 @@ func (x *Exchange) caller() gateway.Caller {
 	if !c.InProcess {
 		c.Principal = x.api.gateway.Authenticate(bearerToken(x.r))
 		// The addresses of the node's own ports were checked at its start. Only they have a conn.
-		if x.conn == nil && x.api.config.RestrictRemote && c.Principal == gateway.Trusted &&
-			isRemote(x.r) {
-			c.Principal = x.api.gateway.RemotePrincipal()
+		if x.conn == nil && x.api.config.RestrictMounted && c.Principal == gateway.Trusted {
+			c.Principal = x.api.gateway.MountedPrincipal()
 		}
 	}
 	// A node has no token of its own, but needs the others' status to advise on its recovery.

@@ -58,7 +58,7 @@ func showStatus(x *Exchange) {
 	x.SetNumber("Drystone-Index", s.Applied)
 	x.SetNumber("Drystone-Term", s.Term)
 	x.reportBareRequest()
-	if p := x.Call.Principal(); p.Name != "" || p.IsRemote() { // the page shows what they allow
+	if p := x.Call.Principal(); p.Name != "" || p.IsMounted() { // the page shows what they allow
 		h := x.w.Header()
 		h.Set("Drystone-Role", p.Role.String())
 		h.Set("Drystone-Prefix", url.PathEscape(p.Prefix))
