@@ -163,7 +163,7 @@ func TestEmptyViewOfAnAppFailsTheBackup(t *testing.T) {
 			encoded, _ := json.Marshal(*s) // fails for an infinite value
 			return bytes.NewReader(encoded)
 		}, func(s *[]float64, from io.Reader) error { return json.NewDecoder(from).Decode(s) })
-		n, err := app.Start(b.options(1, 1))
+		n, err := app.Start(b.connect(b.options(1, 1)))
 		b.must(err)
 		defer n.Close()
 		for _, divisor := range []int{2, 0} {
