@@ -90,6 +90,9 @@ type Config struct {
 	// HasDatabase says that the machine is external, and HasPosition that its database has the state
 	// of some cluster already.
 	HasDatabase, HasPosition bool
+	// FindBackup returns the path of the node's continuous backup of an earlier cluster, or "". Open
+	// calls it only if the node may form a cluster without data. It may be nil.
+	FindBackup func() string
 
 	// SelfRepair makes a node with a damaged directory ask its cluster to replace it. Otherwise Open
 	// or Load returns the damage. The command line sets it by default.

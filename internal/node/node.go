@@ -137,10 +137,16 @@ func open(config Config, dir disk.Dir, unlock func()) (_ *Node, err error) {
 	if c.Waits {
 		hello.Features |= wire.FeatureWaiting
 	}
+	var formerBackup string
+	id := &opened.Identity
+	if c.FindBackup != nil && id.Cluster == "" && id.Origin.IsZero() {
+		formerBackup = c.FindBackup()
+	}
 	n.membership = membership.New(opened, membership.Config{
 		Hello: hello, Random: rand.Uint32(),
 		Cluster: c.Cluster, Join: c.Join, Hints: c.Hints, ElectionMs: ms(c.Election),
 		HasPosition: c.HasPosition, AddressSource: c.AddressSource, IsExposed: c.isExposed(),
+		FormerBackup: formerBackup,
 	})
 	peers, err := transport.Start(transport.Config{
 		Listen: c.PeerListen, Listener: transport.AdaptListener(c.PeerListener),

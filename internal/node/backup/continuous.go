@@ -27,6 +27,7 @@ type Config struct {
 	Options
 	Service string // the value for Origin.Service
 	DataDir string // the node's data directory, in which the mountFile is stored
+	Author  Author // the value for Header.Author
 	Queue   *Queue
 	// Freeze returns the node's current state. When it returns, all entries that the state includes
 	// have been added to Queue.
@@ -325,6 +326,7 @@ func (c *Continuous) startFull(ctx context.Context) error {
 		}
 	}
 	full.Origin = c.origin
+	full.Author = c.config.Author
 	if err := c.appendUpTo(full.Index); err != nil {
 		full.Discard()
 		return err

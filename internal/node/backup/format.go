@@ -36,7 +36,8 @@ import (
 // The kinds have these payloads:
 //
 //   - 1 header: JSON: version (1), kind (full or log), cluster_id, node_id, service, index, term,
-//     time, created; at index 0 also first_members.
+//     time, created; at index 0 also first_members; in a subfolder's full backup also author, with
+//     peer, host and dir.
 //   - 2 state: the next bytes of the replicated state (package statemachine), 64 KiB at most. An
 //     empty one keeps a download alive.
 //   - 3 end: empty.
@@ -104,6 +105,8 @@ type Header struct {
 	// FirstMembers are the voters of a new cluster. Only a full backup at index 0 has them: any other
 	// state holds its own configuration.
 	FirstMembers []raft.NodeID `json:"first_members,omitempty"`
+	// Author is set in the full backups of a subfolder, unless release 0.15 or older has written them.
+	Author Author `json:"author,omitzero"`
 }
 
 // Entry is a committed log entry.

@@ -27,11 +27,32 @@ func (s *Server) startBackup(c *Config) {
 	s.backup = backup.StartContinuous(backup.Config{
 		Options: c.Backup, Service: c.Application.DataName(), Queue: c.Node.BackupQueue,
 		Freeze: s.node.Freeze, Warnings: s.warnings, Logger: s.log, DataDir: c.Node.Dir,
+		Author: c.backupAuthor(),
 		ReadIndex: func(ctx context.Context) (uint64, bool) {
 			r := s.node.Query(ctx, nil, api.ReadOptions{Kind: api.SettingsQuery})
 			return r.Index, r.Code == ""
 		},
 	})
+}
+
+func (c *Config) backupAuthor() backup.Author {
+	return backup.NewAuthor(c.Node.AdvertisePeer, c.Node.Dir)
+}
+
+// findFormerBackup implements node.Config.FindBackup. The nodes of a dev cluster find none, because
+// `dev --reset` is meant to begin anew.
+func (s *Server) findFormerBackup(c *Config) string {
+	if c.Supervisor != nil {
+		return ""
+	}
+	subfolder, err := backup.FindFormerSelf(c.Backup.Folder, backup.Founder{
+		Node: c.Node.ID, Service: c.Application.DataName(), Author: c.backupAuthor(),
+	})
+	if err != nil {
+		s.log.Warn("cannot check the --backup-to folder for a backup of an earlier cluster, so this "+
+			"empty node may form a new one", "error", err)
+	}
+	return subfolder
 }
 
 // stopBackup ends the continuous backup, which first writes the log entries that are still queued.

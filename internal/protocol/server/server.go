@@ -196,6 +196,7 @@ func Start(c Config) (*Server, error) {
 	}
 	if c.Backup.Folder != "" {
 		c.Node.BackupQueue = backup.NewQueue()
+		c.Node.FindBackup = func() string { return s.findFormerBackup(&c) }
 	}
 	var tokens *tokensFile
 	err := s.openKeyring(&c)
