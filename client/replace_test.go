@@ -37,7 +37,9 @@ func TestReplaceNeverRetriesWithoutTheHolder(t *testing.T) {
 		want     []string
 		err      error
 	}{
-		"a retry":         {row, []int{504, 200}, []string{named, named}, nil},
+		"a retry": {row, []int{504, 200}, []string{named, named}, nil},
+		"a replacement": {`{"id":3,"incarnation":"abc","replacement":true}`, []int{200},
+			[]string{`{"incarnation":"abc","if_lost":true}`}, nil},
 		"a vacant member": {`{"id":3}`, []int{504}, []string{""}, ErrUnknown},
 		"a refusal":       {row, []int{400, 200}, []string{named}, ErrNotApplied},
 		"a refused retry": {row, []int{504, 400}, []string{named, named}, ErrUnknown},

@@ -110,6 +110,8 @@ type Member struct {
 	// Incarnation names the member's data directory. It is set only in the result of Members without
 	// ReadOptions.Stale.
 	Incarnation string `json:"incarnation,omitempty"`
+	// Replacement is set with Incarnation if that directory has replaced another one.
+	Replacement bool `json:"replacement,omitempty"`
 }
 
 // StatusOptions are the options of Client.Status.

@@ -86,7 +86,9 @@ node as before: it joins with an empty directory, copies the data from the other
 nodes, and becomes a voter again once it has caught up. A non-voter stays one.
 
 The command also evicts a healthy voter, so check N: until that node has rejoined,
-the cluster has one voter fewer.`),
+the cluster has one voter fewer. It is safe to run twice: a node that is itself a
+replacement is evicted only once it has been down for 7 seconds, or runs with an
+empty directory.`),
 	)
 	return c
 }

@@ -31,6 +31,7 @@ type AdminRequest struct {
 	Knows       uint64  `json:"knows,omitempty"`       // join: the highest cluster version
 	TimeoutMs   uint64  `json:"timeout_ms,omitempty"`
 	Stale       bool    `json:"-"` // list: take what the node asked has applied
+	IfLost      bool    `json:"-"` // replace: spare a replacement unless it is lost
 
 	// Name and NonVoter are those of a node that joins. They need cluster version 7, because an older
 	// leader would ignore them.

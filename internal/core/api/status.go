@@ -161,6 +161,8 @@ type MemberStatus struct {
 	// Incarnation names the member's data directory. Only the linearizable list of members has it,
 	// and no peer message does.
 	Incarnation string `json:"incarnation,omitempty"`
+	// Replacement is set with Incarnation if that directory has replaced another one.
+	Replacement bool `json:"replacement,omitempty"`
 
 	Sentinel  string `json:"-"` // see wire.Hello
 	StartedMs uint64 `json:"-"`

@@ -24,7 +24,8 @@ type Host struct {
 	changing *change // the change of the members that is being committed
 	inUpkeep bool    // a change that this node has begun by itself is under way
 
-	holderSince map[string]uint64 // ms, by incarnation; see noteHolders
+	holderSince map[string]uint64      // ms, by incarnation; see noteHolders
+	lostAt      map[raft.NodeID]uint64 // when the last connection with each peer broke, in ms
 
 	catchingUp []raft.NodeID // followers for which this leader retains its log
 
@@ -94,6 +95,7 @@ func New(r *replica.Replica, c Config) *Host {
 	h.handover.Prepare = h.prepareToStop
 	h.callers.reads = make(map[replica.Ticket]func(api.ReadResult))
 	h.voters = newVoterWatch()
+	h.lostAt = make(map[raft.NodeID]uint64)
 	h.setApplied(c.Applied)
 	h.comparison.record(uint64(r.Status().SnapshotIndex), c.Hash)
 	h.setInForce(r.Status().Members)
@@ -119,6 +121,7 @@ func (h *Host) Handle(now uint64, e *Events) {
 	}
 	for _, id := range e.Lost {
 		r.Lost(id)
+		h.lostAt[id] = h.now
 		h.calls.onLost(id)
 		h.voters.onLost(id)
 		delete(h.catchUps, id)

@@ -179,14 +179,15 @@ func (m *Membership) hangUp(c *contact) {
 // announcement returns the values that a peer has announced in its last handshake. For this node's
 // own ID, it returns the values of its current hello.
 func (m *Membership) announcement(node uint64) members.Contact {
-	h, connected := m.Hello(), true
+	h, connected, isWiped := m.Hello(), true, false
 	if node != m.identity.Node {
 		c := m.contact(node)
 		h, connected = c.hello, c.connected
+		isWiped = c.wiped
 	}
 	return members.Contact{
 		Node: node, Incarnation: h.Incarnation, Address: h.Peer, Name: h.Name,
-		Connected: connected, TookPart: h.Cluster != "", HasRESP: h.RESP != "",
+		Connected: connected, TookPart: h.Cluster != "", HasRESP: h.RESP != "", IsWiped: isWiped,
 	}
 }
 

@@ -57,7 +57,8 @@ func (x *Exchange) readAdminRequest(q *api.AdminRequest) (ok bool) {
 
 // readHolder reads the incarnation that a replacement means, if the body names one.
 func (x *Exchange) readHolder(q *api.AdminRequest) bool {
-	if !x.readObject(webjson.String("incarnation", &q.Incarnation)) {
+	if !x.readObject(webjson.String("incarnation", &q.Incarnation),
+		webjson.Bool("if_lost", &q.IfLost)) {
 		return false
 	}
 	if !members.Valid(q.Incarnation, "") {
