@@ -193,7 +193,7 @@ func TestNewClusterErasesNoDatabase(t *testing.T) {
 func TestDatabaseBecomesTheFirstState(t *testing.T) {
 	slow.Long(t)
 	first := &database{state: []byte("first"), adopt: true}
-	alone, err := first.open(drystone.Options{Dir: t.TempDir()})
+	alone, err := first.open(drystone.Options{Dir: t.TempDir(), Flags: []string{"--insecure-bind"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,7 +343,7 @@ func TestDivergedDatabaseStops(t *testing.T) {
 // The test runs in real time, because the backup command calls over HTTP.
 func TestBackupReportsErrorOfFreeze(t *testing.T) {
 	t.Parallel()
-	c := onTCP.newDatabases(t, 1)
+	c := onTCP.newDatabases(t, 1, "--insecure-bind")
 	c.propose("a")
 	server := httptest.NewServer(c.node(0))
 	defer server.Close()

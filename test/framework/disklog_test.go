@@ -33,7 +33,8 @@ func TestDiskLogNeedsPositions(t *testing.T) {
 // A loop that ignores Freeze fails a backup, and its node goes on.
 func TestDiskLogWithoutFreeze(t *testing.T) {
 	t.Parallel()
-	log, err := drystone.OpenDiskLog(drystone.Options{Dir: t.TempDir()}, nil)
+	o := drystone.Options{Dir: t.TempDir(), Flags: []string{"--insecure-bind"}}
+	log, err := drystone.OpenDiskLog(o, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

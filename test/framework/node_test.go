@@ -34,6 +34,7 @@ func TestNodeMounted(t *testing.T) {
 		t.Cleanup(server.Close)
 		urls[i] = server.URL + "/our/jobs"
 		o.URL = urls[i] + "/"
+		o.Flags = append(o.Flags, "--insecure-bind")
 		n, err := s.app.Start(o)
 		if err == nil {
 			mux.Handle("/our/jobs/", http.StripPrefix("/our/jobs", n))

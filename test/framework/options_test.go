@@ -38,7 +38,8 @@ func TestOptionsAreValidated(t *testing.T) {
 		}
 	}
 	n, err := app.Start(drystone.Options{Dir: t.TempDir(), HTTP: "127.0.0.1:0",
-		Flags: []string{"--snapshot-entries=2", "--election", "100ms", "--enable-faults"}})
+		Flags: []string{"--snapshot-entries=2", "--election", "100ms", "--enable-faults",
+			"--insecure-bind"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func TestLogRetryByRequestID(t *testing.T) { localcluster.InBubble(t, checkLogRe
 
 func checkLogRetryByRequestID(t *testing.T) {
 	for _, originalFirst := range []bool{false, true} {
-		c := throughProxies.newTables(t, 3)
+		c := throughProxies.newTables(t, 3, "--insecure-bind")
 		leader := c.leader()
 		for c.node(leader).Status().ClusterVersion < 5 {
 			c.add(leader, "x")

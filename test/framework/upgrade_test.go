@@ -478,9 +478,8 @@ func TestUpgradeAfterRemoval(t *testing.T) {
 		c.restartWith(versions, 2, 0, 1)
 		c.stop(2)
 		poll.Eventually(t, "node 3 is removed", func() bool {
-			c.node(0).ServeHTTP(httptest.NewRecorder(),
-				httptest.NewRequest("DELETE", "http://localhost/v1/members/3", nil))
-			return len(c.status(0).Members) == 2
+			_, err := c.node(0).RemoveMember(t.Context(), 3)
+			return err == nil
 		})
 		poll.Eventually(t, "the new write is admitted", func() bool {
 			return c.node(0).Write(t.Context(), "new-write", nil, nil) == nil

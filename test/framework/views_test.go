@@ -14,7 +14,8 @@ import (
 func TestBackupHeadTakesNoView(t *testing.T) {
 	inBubble(t, func(b *bubble) {
 		var views atomic.Int32
-		log := follow(b.openDisk(b.options(1, 1), nil), func(e *drystone.Entry) {
+		o := b.options(1, 1, "--insecure-bind")
+		log := follow(b.openDisk(o, nil), func(e *drystone.Entry) {
 			if e.Freeze != nil {
 				views.Add(1)
 				e.Freeze(func(io.Writer) error { return nil })
