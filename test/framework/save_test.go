@@ -214,7 +214,7 @@ func TestFailWithinSaveOnlyFailsTheSnapshot(t *testing.T) {
 				if strings.Count(fmt.Sprint(err, message), errEncoder.Error()) != 2 {
 					b.Errorf("Backup returns %v, and the warning is %q", err, message)
 				}
-				b.propose(log, "", 1)
+				b.propose(log, "good", 1)
 				warningtest.ExpectGone(t, warning.SnapshotFailing, observe(log))
 				time.Sleep(time.Minute)
 				if n := openViews.Load(); n != 0 {
