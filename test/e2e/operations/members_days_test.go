@@ -88,10 +88,14 @@ func TestLeaderKilledInAChange(t *testing.T) {
 	m := newMoves(t, 3)
 	defer m.x.halt()
 	m.x.goesOn(40)
+	var replacement uint64 // the ID of a node that has been replaced, which a request would spare
 	for i, change := range []string{"add", "remove", "replace", "remove", "replace"} {
 		leader := m.leader()
 		others := m.others(leader)
 		ask, about := others[0], others[1]
+		if uint64(about.ID) == replacement {
+			ask, about = about, ask
+		}
 		var wait sync.WaitGroup
 		again := func() {}
 		switch change {
@@ -103,6 +107,7 @@ func TestLeaderKilledInAChange(t *testing.T) {
 			method, path := "DELETE", fmt.Sprintf("/v1/members/%d", about.ID)
 			if change == "replace" {
 				method, path = "POST", path+"/replace"
+				replacement = uint64(about.ID)
 			}
 			m.x.leaves(about.URL(), false)
 			wait.Go(func() { inWords(t, method, ask.URL()+path) })
