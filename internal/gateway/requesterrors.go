@@ -109,7 +109,7 @@ var requestErrors = Table{{
 }, {
 	Code: CodeUnauthenticated, Statuses: []int{401}, Outcomes: notApplied,
 	Title:  "Missing or unknown token",
-	Cause:  "The request has no token, or a token that is not in this node's tokens file.",
+	Cause:  "The request has no token, or a token that has no valid line in this node's tokens file.",
 	Effect: NoEffect,
 	Next: "Send a token in the header `Authorization: Bearer TOKEN`. Tokens are not replicated, " +
 		"so each node's tokens file needs the token's line.",

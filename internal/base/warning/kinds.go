@@ -114,7 +114,8 @@ var (
 		"The node runs with `--allow-plain`. "+
 			"[Finish the move](../operate/security.md#move-a-running-cluster-to-tls)")
 	TokensFileInvalid = declare("tokens_file_invalid", urgent,
-		"The changed tokens file is unreadable or invalid. It adds no token until you fix it")
+		"The changed tokens file is unreadable or invalid. Until you fix it, it adds no token, "+
+			"and a token whose line is invalid has no role")
 	NoTokens = declare("no_tokens", advisory,
 		"The tokens file has no tokens, so no client can log in")
 	CertificateFileInvalid = declare("certificate_file_invalid", urgent,

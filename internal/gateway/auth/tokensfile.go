@@ -66,12 +66,6 @@ func (g Grant) Validate() error {
 	return nil
 }
 
-// includes reports whether g has the name of other, and allows all that other allows.
-func (g Grant) includes(other Grant) bool {
-	return g.Name == other.Name && g.Role.Includes(other.Role) &&
-		strings.HasPrefix(other.Prefix, g.Prefix)
-}
-
 // limitedTo returns g without anything that other does not allow. ok is false if the two have no
 // role or no prefix in common.
 func (g Grant) limitedTo(other Grant) (_ Grant, ok bool) {

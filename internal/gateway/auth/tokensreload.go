@@ -46,7 +46,8 @@ type delayedChange struct {
 func LoadTokens(path string, warnings *warning.Board, changed func(Tokens)) (*TokensFile, error) {
 	file, err := Load(Source[tokensContent]{
 		Paths: []string{path}, Warnings: warnings, Invalid: warning.TokensFileInvalid,
-		Kept: "The former tokens, except those that the file has revoked, stay in force",
+		Kept: "A token whose line is invalid or deleted has no role. The other former tokens stay " +
+			"in force",
 		Parse: func(contents [][]byte) (tokensContent, error) {
 			tokens, err := ParseTokens(contents[0])
 			if err != nil {

@@ -27,6 +27,7 @@ func TestTokensFileChanges(t *testing.T) {
 		line("c", operation.Reader, "c/")
 	const second, due = time.Second, 4500 * time.Millisecond
 	typo, invalid := "typo\n", warning.TokensFileInvalid
+	none := warning.NoTokens + invalid
 	mistypedA, lowerA := strings.Replace(a, "write", "wrte", 1), line("a", operation.Reader, "a/")
 	movedA, renamedA := line("a", operation.Writer, "z/"), "z"+a[1:]
 	utf16 := func(ascii string) string { return strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
@@ -41,9 +42,10 @@ func TestTokensFileChanges(t *testing.T) {
 		want  []string // each set of tokens that comes into force after a and b
 		warns warning.Kind
 	}{
-		"empty for 3.5 s":   {steps: []step{{"", 3500 * time.Millisecond}, {a + b, 9 * second}}},
-		"line by line":      {steps: []step{{"", second}, {b, 2 * second}, {b + a, 9 * second}}},
-		"cut within a line": {steps: []step{{"", second}, {a[:20], 9 * second}, {a + b, 9 * second}}},
+		"empty for 3.5 s":         {steps: []step{{"", 3500 * time.Millisecond}, {a + b, 9 * second}}},
+		"line by line":            {steps: []step{{"", second}, {b, 2 * second}, {b + a, 9 * second}}},
+		"cut within a line":       {steps: []step{{"", second}, {a[:20], 2 * second}, {a + b, 9 * second}}},
+		"stays cut within a line": {[]step{{a[:20], 9 * second}}, []string{b}, invalid},
 		"cut before a prefix": {
 			steps: []step{{strings.TrimSuffix(a, " a/\n"), 3 * second}, {a + b, 9 * second}}},
 		"a new line, cut before its prefix": {
@@ -64,14 +66,19 @@ func TestTokensFileChanges(t *testing.T) {
 		"commented out with ;":  {steps: []step{{a + ";" + b, due}}, want: []string{a}},
 		"commented out with //": {steps: []step{{a + "  // " + b, due}}, want: []string{a}},
 
-		"typo alone":          {[]step{{mistypedA + b, 9 * second}}, nil, invalid},
-		"typo joins lines":    {[]step{{a[:len(a)-1] + b, 9 * second}}, nil, invalid},
-		"typo, deleted":       {[]step{{mistypedA, due}}, []string{a}, invalid},
-		"typo, no line break": {[]step{{strings.TrimSpace(mistypedA), due}}, []string{a}, invalid},
+		"typo alone":          {[]step{{mistypedA + b, due}}, []string{b}, invalid},
+		"typo, fixed in time": {steps: []step{{mistypedA + b, 3 * second}, {a + b, due}}},
+		"typo, fixed later": {steps: []step{{mistypedA + b, due}, {lowerA + b, second}},
+			want: []string{b, lowerA + b}},
+		"typo beside the former line": {[]step{{a + mistypedA + b, due}}, []string{b}, invalid},
+		"typo joins lines":            {[]step{{a[:len(a)-1] + b, due}}, []string{""}, none},
+		"typo, deleted":               {[]step{{mistypedA, due}}, []string{""}, none},
+		"typo, no line break": {
+			[]step{{b + strings.TrimSpace(mistypedA), due}}, []string{b}, invalid},
 		"typo before the hash": {
-			[]step{{strings.Replace(a, ":", "", 1), due}}, []string{a}, invalid},
+			[]step{{strings.Replace(a, ":", "", 1), due}}, []string{""}, none},
 		"typo, all deleted": {
-			[]step{{FileHeader + typo, due}}, []string{""}, warning.NoTokens + invalid},
+			[]step{{FileHeader + typo, due}}, []string{""}, none},
 		"typo, commented out":     {[]step{{a + typo + "\t;" + b, due}}, []string{a}, invalid},
 		"typo, hash in a comment": {[]step{{a + "typo # " + b, due}}, []string{a}, invalid},
 		"typo, lowered":           {[]step{{lowerA + b + typo, due}}, []string{lowerA + b}, invalid},
@@ -90,15 +97,22 @@ func TestTokensFileChanges(t *testing.T) {
 		"typo, UTF-16": {[]step{{"\xff\xfe" + utf16(a+typo), due}}, []string{a}, invalid},
 		"half of a surrogate pair": {
 			[]step{{"\xff\xfe\x01\xd8" + utf16("\n"+a), due}}, []string{a}, invalid},
-		"cut within a character":     {[]step{{cutUTF16(a + b[:20]), 9 * second}}, nil, invalid},
+		"cut within a character":     {[]step{{cutUTF16(a + b[:20]), due}}, []string{a}, invalid},
 		"UTF-16 without a mark":      {[]step{{utf16(a), due}}, []string{a}, invalid},
 		"UTF-16, first line deleted": {[]step{{"\x00" + utf16(a), due}}, []string{a}, invalid},
 		"UTF-16, last line deleted":  {[]step{{cutUTF16(b), due}}, []string{b}, invalid},
 		"UTF-16, cut after a prefix": {[]step{{cutUTF16(a), due}}, []string{a}, invalid},
 		"UTF-16, last token deleted": {
-			[]step{{cutUTF16("# team\n"), due}}, []string{""}, warning.NoTokens + invalid},
+			[]step{{cutUTF16("# team\n"), due}}, []string{""}, none},
 		"UTF-16, a byte inserted": {
 			[]step{{"\xff\xfe" + utf16(a) + "#" + utf16("\n"+b), 9 * second}}, nil, invalid},
+		"UTF-16, a byte inserted before a typo": {
+			[]step{{"\xff\xfe#" + utf16("\n"+mistypedA+b), due}}, []string{b}, invalid},
+		"UTF-16, a byte inserted before a lowered role": {
+			[]step{{"\xff\xfe#" + utf16("\n"+lowerA+b), due}}, []string{lowerA + b}, invalid},
+		"UTF-16, half of a surrogate pair after a prefix": {
+			[]step{{"\xff\xfe" + utf16(a[:len(a)-1]+" #") + "\x00\xd8" + utf16("\n"+b), due}},
+			[]string{b}, invalid},
 		"UTF-16, commented out with a byte": {
 			[]step{{"\xff\xfe" + utf16(FileHeader) + "#" + utf16(b+a), due}}, []string{a}, invalid},
 		"UTF-16 without a mark, renamed": { // the byte 0xe9 and a zero are é
@@ -111,14 +125,14 @@ func TestTokensFileChanges(t *testing.T) {
 			[]step{{cutUTF16(a) + "# \x00" + utf16(b), due}}, []string{a}, invalid},
 		"UTF-16, all commented out with bytes": {
 			[]step{{"\xff\xfe#" + utf16(a) + "##" + utf16(b), due}},
-			[]string{""}, warning.NoTokens + invalid},
+			[]string{""}, none},
 		"UTF-16BE without a mark, renamed": {
 			[]step{{"\x00" + utf16(b) + "\xe9\x00" + utf16(a[1:len(a)-1]) + "\n", due}},
 			[]string{"é" + a[1:] + b}, invalid},
 		"UTF-16, cut in its first character": {[]step{{"\xff\xfe\x00", 9 * second}}, nil, invalid},
 		"UTF-8, cut in a character":          {[]step{{"# team\n\xc3", 9 * second}}, nil, invalid},
 		"UTF-32, lowered":                    {[]step{{utf16(utf16(lowerA + b)), due}}, []string{lowerA + b}, invalid},
-		"UTF-32, cut":                        {[]step{{utf16(utf16(a + b[:20])), 9 * second}}, nil, invalid},
+		"UTF-32, cut":                        {[]step{{utf16(utf16(a + b[:20])), due}}, []string{a}, invalid},
 		"Latin-1 in a comment":               {steps: []step{{a + "# caf\xe9\n", due}}, want: []string{a}},
 		"UTF-32":                             {[]step{{"\xff\xfe\x00\x00" + utf16(utf16("#"+b+a)), due}}, []string{a}, invalid},
 		"typo, line by line": {
@@ -129,8 +143,8 @@ func TestTokensFileChanges(t *testing.T) {
 			[]step{{a + typo, due}, {a + b + typo, second}}, []string{a, a + b}, invalid},
 		"typo, then a wrong file": {
 			[]step{{a + typo, due}, {"broken", 9 * second}}, []string{a}, invalid},
-		"two grants for a hash":   {[]step{{lowerA + a, due}}, []string{a}, invalid},
-		"cut within a later line": {[]step{{a + b[:20], 9 * second}}, nil, invalid},
+		"two grants for a hash":   {[]step{{lowerA + a + b, due}}, []string{b}, invalid},
+		"cut within a later line": {[]step{{a + b[:20], due}}, []string{a}, invalid},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "tokens")
@@ -187,7 +201,8 @@ func TestInvalidWideFileKeepsNamesOutsideASCII(t *testing.T) {
 		"UTF-32LE": {utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), kept},
 		"UTF-32BE": {utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM), kept},
 		"UTF-16 with a typo": {
-			unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), strings.Replace(kept, "write", "wrte", 1),
+			unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+			kept + strings.Replace(deleted, "read", "raed", 1),
 		},
 	} {
 		content, err := test.encoding.NewEncoder().Bytes([]byte(test.text))
@@ -198,6 +213,35 @@ func TestInvalidWideFileKeepsNamesOutsideASCII(t *testing.T) {
 		got := file.remaining(inForce, inForce)
 		if !file.isEditOf(inForce) || len(want) != 2 || !maps.Equal(got, want) {
 			t.Errorf("%s: the tokens are %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestInvalidLineLeavesItsTokenNoRole(t *testing.T) {
+	own := Grant{"app", operation.Admin, ""}.Line("app")
+	first, last := Grant{"a", operation.Writer, "a/"}.Line("a"), Grant{"z", operation.Admin, ""}.Line("z")
+	inForce, _ := ParseTokens([]byte(first + own + last))
+	want, _ := ParseTokens([]byte(first + last))
+	for _, edit := range [][2]string{
+		{"admin", "raed"}, {"admin", "adminé"}, {"admin", "адмін"}, {"admin ", ""}, {"admin ", "admin"},
+		{"admin", "admin read"}, {"app ", ""}, {"app", "a\x01pp"}, {"app", "my app"},
+		{"sha256:", "sha265:"}, {"sha256:", ""}, {"sha256:", "sha256:0"}, {"\n", "g\n"},
+		{"\n", " app/\n"}, {"\n", " %zz\n"}, {"\n", " a b\n"}, {own, "app admin\n"},
+		{own, own + strings.Replace(own, "admin", "read", 1)},
+	} {
+		for _, e := range []encoding.Encoding{
+			unicode.UTF8, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+			unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+			unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		} {
+			text := first + strings.Replace(own, edit[0], edit[1], 1) + last
+			content, _ := e.NewEncoder().Bytes([]byte(text))
+			_, err := ParseTokens(content)
+			file := parseInvalidTokens(content, err)
+			got := file.remaining(inForce, inForce)
+			if err == nil || !file.isEditOf(inForce) || !maps.Equal(got, want) {
+				t.Errorf("%q in %v: the error is %v, and the tokens are %v", edit, e, err, got)
+			}
 		}
 	}
 }

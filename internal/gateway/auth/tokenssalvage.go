@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode/utf32"
@@ -39,7 +38,11 @@ func salvageText(content []byte) []byte {
 // withoutZeros reveals the ASCII in UTF-16 or UTF-32, whatever bytes were inserted. The result has
 // the hashes and comments intact, but not necessarily the names and prefixes.
 func withoutZeros(content []byte) []byte {
-	return bytes.ToValidUTF8(bytes.ReplaceAll(content, []byte{0}, nil), nil)
+	text := bytes.ReplaceAll(content, []byte{0}, nil)
+	for _, mark := range utf16Marks {
+		text = bytes.TrimPrefix(text, mark)
+	}
+	return text
 }
 
 // allowForByteEdits corrects what the lines of text, the salvaged content, have shown. An inserted
@@ -52,25 +55,28 @@ func (file *invalidTokens) allowForByteEdits(content, text []byte) {
 	for _, hash := range findHashes(string(text)) {
 		isInText[hash] = true
 	}
-	mistyped := map[Hash]bool{}
+	lines := map[Hash][][]string{}
 	for line := range splitLines(withoutZeros(content)) {
 		if hasHashField(line) {
 			file.isTokensFile = true
 		}
-		for _, hash := range findHashes(strings.Join(splitFields(line), " ")) {
-			mistyped[hash] = file.mistyped[hash] || !isInText[hash]
+		fields := splitFields(line)
+		for _, hash := range slices.Compact(findHashes(strings.Join(fields, " "))) {
+			lines[hash] = append(lines[hash], fields)
 		}
 	}
-	// The first byte of a letter such as л is that of a comment, so withoutZeros hides its line. An
-	// inserted comment does not decode to a letter.
-	for line := range splitLines(text) {
-		fields := splitFields(line)
-		if len(fields) < 3 || !unicode.IsLetter([]rune(fields[0])[0]) {
+	file.shifted = map[Hash]Grant{}
+	for hash, own := range lines {
+		isComment := isInText[hash] && !file.mistyped[hash]
+		if file.grants[hash] != nil || isComment || file.damaged[hash] {
 			continue
 		}
-		for _, hash := range findHashes(fields[2]) {
-			mistyped[hash] = mistyped[hash] || file.mistyped[hash]
+		file.mistyped[hash] = true
+		// The name may be garbled, so it is not validated.
+		parsed, grant, err := parseFields(slices.Concat([]string{"name"}, own[0][1:]))
+		if err == nil && parsed == hash && len(own) == 1 {
+			grant.Name = own[0][0]
+			file.shifted[hash] = grant
 		}
 	}
-	file.mistyped = mistyped
 }
