@@ -31,7 +31,7 @@ func (c *Client) identify(ctx context.Context, e *endpoint, timeout time.Duratio
 ) {
 	// The node reports if a proxy has removed both of these headers: see attempt.dropsHeaders.
 	k := &call{
-		method: http.MethodGet, path: "/v1/status", contentType: jsonType, headers: requiresType,
+		method: http.MethodGet, path: "/v1/status", contentType: jsonType, requiresType: true,
 	}
 	a := newAttempt(k, e.url, e, attemptPlan{timeout: timeout})
 	r, err := c.exchange(mayDial(ctx), a)

@@ -9,21 +9,16 @@ import (
 // A proxy may pass on only the headers that it knows. A write that lost its condition or its
 // identity on the way would still succeed, and could take a held lock or run twice. So a write
 // lists those headers in a parameter of its Content-Type, and a node refuses it if one is missing.
-// Nodes of 0.14 ignore the parameter, whereas they refuse an unknown query parameter.
+// The parameter has one of the few names that firewalls with the OWASP Core Rule Set allow. A write
+// without a body has bytesType, because firewalls refuse text/plain, and may refuse empty JSON.
 //
 // The header Drystone-Requires has the same list, in case Content-Type is lost. The status shows
 // whether a proxy removes both: see dropsHeaders.
 
 const (
-	jsonType = "application/json"
-	// textType is the type of a write without a body. With bytesType, it would store an empty value.
-	textType          = "text/plain"
-	requiresParameter = "; drystone-requires="
+	jsonType          = "application/json"
+	requiresParameter = "; action="
 )
-
-// requiresType has the headers of a call whose JSON body a node would store as a value if the
-// Content-Type were lost.
-var requiresType = map[string]string{"Drystone-Requires": "Content-Type"}
 
 // announce calls set for the Content-Type of a request, and for the list of its required headers.
 func (k *call) announce(set func(name, value string)) {
@@ -31,7 +26,14 @@ func (k *call) announce(set func(name, value string)) {
 	if contentType := announcedType(k.contentType, list); contentType != "" {
 		set("Content-Type", contentType)
 	}
-	if list != "" && k.headers["Drystone-Requires"] == "" { // with requiresType, the type suffices
+	switch {
+	case k.requiresType && list == "":
+		set("Drystone-Requires", "Content-Type")
+	case k.requiresType && list == "Idempotency-Key": // the constant saves an allocation
+		set("Drystone-Requires", "Content-Type+Idempotency-Key")
+	case k.requiresType:
+		set("Drystone-Requires", "Content-Type+"+list)
+	case list != "":
 		set("Drystone-Requires", list)
 	}
 }
@@ -58,14 +60,12 @@ func announcedType(contentType, list string) string {
 	case list == "":
 		return contentType
 	// Most writes have only a key, and these constants save them an allocation.
-	case list == "Idempotency-Key" && contentType == bytesType:
+	case list == "Idempotency-Key" && (contentType == bytesType || contentType == ""):
 		return bytesType + requiresParameter + "Idempotency-Key"
 	case list == "Idempotency-Key" && contentType == jsonType:
 		return jsonType + requiresParameter + "Idempotency-Key"
-	case list == "Idempotency-Key" && contentType == "":
-		return textType + requiresParameter + "Idempotency-Key"
 	}
-	return cmp.Or(contentType, textType) + requiresParameter + list
+	return cmp.Or(contentType, bytesType) + requiresParameter + list
 }
 
 // dropsHeaders reports whether an attempt would send a write through a proxy that removes both

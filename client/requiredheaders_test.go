@@ -11,15 +11,19 @@ import (
 func TestRequiredHeadersAreAnnounced(t *testing.T) {
 	both := (&Condition{Missing: true, Exists: true}).headers()
 	match := (&Condition{Revision: "r1"}).headers()
-	const requires = "; drystone-requires="
+	const requires = "; action="
 	for _, c := range []struct {
 		call call
 		want string
 	}{
 		{call{}, ""},
-		{call{contentType: jsonType, headers: requiresType}, jsonType},
-		{call{key: "k"}, "text/plain" + requires + "Idempotency-Key"},
-		{call{headers: both}, "text/plain" + requires + "If-Match+If-None-Match"},
+		{call{contentType: jsonType, requiresType: true}, jsonType},
+		{call{contentType: jsonType, requiresType: true, key: "k"},
+			jsonType + requires + "Idempotency-Key"},
+		{call{contentType: jsonType, requiresType: true, session: &Session{}},
+			jsonType + requires + "Drystone-Session"},
+		{call{key: "k"}, bytesType + requires + "Idempotency-Key"},
+		{call{headers: both}, bytesType + requires + "If-Match+If-None-Match"},
 		{call{contentType: jsonType, session: &Session{}}, jsonType + requires + "Drystone-Session"},
 		{call{contentType: bytesType, key: "k", headers: match},
 			bytesType + requires + "Idempotency-Key+If-Match"},
@@ -27,6 +31,9 @@ func TestRequiredHeadersAreAnnounced(t *testing.T) {
 		got := http.Header{}
 		c.call.announce(got.Set)
 		_, list, _ := strings.Cut(c.want, requires)
+		if c.call.requiresType {
+			list = strings.TrimSuffix("Content-Type+"+list, "+")
+		}
 		if got.Get("Content-Type") != c.want || got.Get("Drystone-Requires") != list {
 			t.Errorf("got %q, want the type %q", got, c.want)
 		}

@@ -56,7 +56,7 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 	} else {
 		job := jobFields{}.withGroup(o.Group, o.GroupConcurrency)
 		k.body, k.contentType = pushBody(values, o.End, job), "application/json"
-		k.headers = requiresType
+		k.requiresType = true
 	}
 	var out Pushed
 	meta, err := c.write(ctx, k, o.WriteOptions, &out)
@@ -68,8 +68,8 @@ func (c *Client) Push(ctx context.Context, stack string, values [][]byte, o Push
 func jsonPush(stack string, values [][]byte, o PushOptions, job jobFields) call {
 	k := call{
 		method: http.MethodPost, path: stackPath(stack) + "/push", contentType: "application/json",
-		body:    pushBody(values, o.End, job.withGroup(o.Group, o.GroupConcurrency)),
-		headers: requiresType,
+		body:         pushBody(values, o.End, job.withGroup(o.Group, o.GroupConcurrency)),
+		requiresType: true,
 	}
 	if o.MustExist {
 		k.query = url.Values{"create": {"false"}}

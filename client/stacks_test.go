@@ -195,7 +195,7 @@ func TestMethods(t *testing.T) {
 			r := n.requests()[0]
 			kind := c.kind
 			if r.method != http.MethodGet {
-				kind = cmp.Or(kind, textType) + requiresParameter + "Idempotency-Key"
+				kind = cmp.Or(kind, bytesType) + requiresParameter + "Idempotency-Key"
 			}
 			if r.method != c.method || r.uri != c.uri || r.body != c.body ||
 				r.header.Get("Content-Type") != kind {

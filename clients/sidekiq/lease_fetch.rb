@@ -60,8 +60,9 @@ class LeaseFetch < Sidekiq::BasicFetch
   # After an expired lease, a job waits for a random, growing time. That separates a job that kills
   # its worker from the jobs that ran beside it.
   JOB_BACKOFF = { backoff_ms: 1000, max_backoff_ms: 600_000 }.freeze
-  # With this type, a node refuses a request whose idempotency key a proxy has removed.
-  KEYED_TYPE = "application/json; drystone-requires=Idempotency-Key"
+  # With either header, a node refuses a request whose idempotency key a proxy has removed.
+  REQUIRES_KEY = { "Content-Type" => "application/json; action=Idempotency-Key",
+                   "Drystone-Requires" => "Idempotency-Key" }.freeze
   UNUSED_LEASE = 2**52
   DEV_CLUSTER = "127.0.0.1:12380,127.0.0.1:22380,127.0.0.1:32380"
 
@@ -595,7 +596,7 @@ class LeaseFetch < Sidekiq::BasicFetch
     private
 
     def headers(key)
-      key ? @headers.merge("Idempotency-Key" => key, "Content-Type" => KEYED_TYPE) : @headers
+      key ? @headers.merge(REQUIRES_KEY, "Idempotency-Key" => key) : @headers
     end
 
     def leave(node, error)

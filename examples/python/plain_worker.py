@@ -26,8 +26,11 @@ from typing import Any
 LEASE_SECONDS = 30  # The job of a crashed worker is retried after this time.
 POLL_SECONDS = 10  # Each empty poll writes a log entry, and a stop waits for the poll.
 MAX_DELIVERIES = 20  # A job that has failed this often becomes a dead letter.
-# With this type, a node refuses a request whose key a proxy has removed.
-KEYED_TYPE = "application/json; drystone-requires=Idempotency-Key"
+# With either header, a node refuses a request whose key a proxy has removed.
+REQUIRES_KEY = {
+    "Content-Type": "application/json; action=Idempotency-Key",
+    "Drystone-Requires": "Idempotency-Key",
+}
 
 endpoints = collections.deque(os.environ["DRYSTONE_ENDPOINTS"].split(","))
 tls = ssl.create_default_context(cafile=os.environ.get("DRYSTONE_CA") or None)
@@ -60,7 +63,7 @@ def post(path: str, body: dict[str, Any], key: str = "") -> Any:
     began = time.monotonic()
     backoff = 0.05
     while not stopping or time.monotonic() < began + LEASE_SECONDS:
-        keyed = {"Idempotency-Key": key, "Content-Type": KEYED_TYPE} if key else {}
+        keyed = {"Idempotency-Key": key, **REQUIRES_KEY} if key else {}
         endpoint = endpoints[0]
         url = endpoint + path
         request = urllib.request.Request(url, json.dumps(body).encode(), headers | keyed)

@@ -278,7 +278,7 @@ export class Cluster {
       // A node then refuses the request if a proxy has removed the key. It also refuses JSON without
       // a type, and no condition is in a header.
       headers["Idempotency-Key"] = request.key;
-      headers["Content-Type"] = "application/json; drystone-requires=Idempotency-Key";
+      headers["Content-Type"] = "application/json; action=Idempotency-Key";
       headers["Drystone-Requires"] = "Idempotency-Key";
     }
     const sentAt = now();

@@ -17,7 +17,7 @@ class EnqueueTest(TestCase):
         self.assertEqual(push.body, '{"to":["é",null]}'.encode())
         self.assertEqual(
             push.headers["Content-Type"],
-            "application/octet-stream; drystone-requires=Idempotency-Key",
+            "application/octet-stream; action=Idempotency-Key",
         )
         self.assertEqual(push.query, {})
 

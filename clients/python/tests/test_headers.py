@@ -16,7 +16,7 @@ class HeadersTest(TestCase):
     def test_key_is_announced_twice(self):
         self.queue.enqueue(1)
         headers = self.node.requests[0].headers
-        self.assertTrue(headers["Content-Type"].endswith("drystone-requires=Idempotency-Key"))
+        self.assertTrue(headers["Content-Type"].endswith("action=Idempotency-Key"))
         self.assertEqual(headers["Drystone-Requires"], "Idempotency-Key")
 
     def test_another_endpoint_passes_them_on(self):

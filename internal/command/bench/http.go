@@ -55,7 +55,8 @@ func (a Access) NewRequest(method, path, keyPrefix string, body []byte) *Request
 	}
 	serialAt := 0
 	if keyPrefix != "" {
-		b.WriteString("Content-Type: text/plain; drystone-requires=Idempotency-Key\r\n")
+		b.WriteString("Content-Type: application/octet-stream; action=Idempotency-Key\r\n")
+		b.WriteString("Drystone-Requires: Idempotency-Key\r\n")
 		fmt.Fprintf(&b, "Idempotency-Key: %s-", keyPrefix)
 		serialAt = b.Len()
 		b.WriteString(serial + "\r\n")

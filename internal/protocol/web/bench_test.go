@@ -60,7 +60,7 @@ var hotRequests = []struct {
 	{"keyed", "POST /v1/stacks/jobs/push" + curlHead + "Drystone-Timeout: 4900ms\r\n" +
 		"Idempotency-Key: \"slot:ABC:12\"\r\n" + curlValue, 6},
 	{"announced", "POST /v1/stacks/jobs/push" + curlHead + "Idempotency-Key: \"slot:ABC:13\"\r\n" +
-		"Content-Type: application/octet-stream; drystone-requires=Idempotency-Key\r\n" +
+		"Content-Type: application/octet-stream; action=Idempotency-Key\r\n" +
 		"Drystone-Requires: Idempotency-Key\r\nContent-Length: 1\r\n\r\nv", 6},
 }
 

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/textproto"
+	"slices"
 	"strings"
 
 	"github.com/drystone-store/drystone/internal/base/words"
@@ -12,11 +13,22 @@ import (
 // Idempotency-Key looks like any other write. So our clients list such headers in a parameter of
 // Content-Type, which nearly every proxy passes on:
 //
-//	Content-Type: application/json; drystone-requires=Idempotency-Key+If-Match
+//	Content-Type: application/json; action=Idempotency-Key+If-Match
 //
 // The header Drystone-Requires takes the same list, in case Content-Type is lost. It can also name
 // Content-Type itself. Neither list is part of the command.
-const requiresParameter = "drystone-requires"
+const (
+	// actionParameter has one of the few names that the OWASP Core Rule Set allows (rule 920470).
+	// Other programs use it for their own purposes, so it counts only if it lists guardedHeaders.
+	actionParameter = "action"
+	// requiresParameter takes any header. The manual of 0.15 shows it.
+	requiresParameter = "drystone-requires"
+)
+
+// guardedHeaders are the headers that change the effect of a write, or identify it.
+var guardedHeaders = []string{
+	"Idempotency-Key", "If-Match", "If-None-Match", "Drystone-Session", "Drystone-Seq", "Drystone-Ack",
+}
 
 // checkRequiredHeaders refuses a write that lacks a header which its client has announced.
 func (x *Exchange) checkRequiredHeaders() bool {
@@ -42,7 +54,20 @@ func isParameterEnd(c rune) bool { return c == ';' || c == ',' }
 // required headers. It allows for a proxy that changes the case, the spaces or the quotes.
 func cutRequires(parameter string) (list string, ok bool) {
 	name, value, _ := strings.Cut(parameter, "=")
-	return strings.Trim(value, "\" \t"), strings.EqualFold(strings.TrimSpace(name), requiresParameter)
+	name = strings.TrimSpace(name)
+	list = strings.Trim(value, "\" \t")
+	return list, strings.EqualFold(name, requiresParameter) ||
+		strings.EqualFold(name, actionParameter) && listsGuardedHeaders(list)
+}
+
+// listsGuardedHeaders reports whether each name in a list is one of guardedHeaders.
+func listsGuardedHeaders(list string) bool {
+	for name := range strings.SplitSeq(list, "+") {
+		if !slices.Contains(guardedHeaders, textproto.CanonicalMIMEHeaderKey(name)) {
+			return false
+		}
+	}
+	return true
 }
 
 // requireHeaders refuses a request that lacks one of the headers in a list.

@@ -77,7 +77,7 @@ func TestRequiredHeadersOnEveryRoute(t *testing.T) {
 	before := f.Service.Ops()
 	eachWrite(func(id, method, path, body string) {
 		a := f.Call(method, path, []byte(body),
-			"Content-Type", "application/json; drystone-requires=Idempotency-Key")
+			"Content-Type", "application/json; action=Idempotency-Key")
 		if a.Status != 400 || !strings.Contains(a.Body, "a proxy has removed") {
 			t.Errorf("%s: %d %s", id, a.Status, a.Body)
 		}
@@ -90,6 +90,8 @@ func TestRequiredHeadersOnEveryRoute(t *testing.T) {
 func TestRequiredHeadersAfterAProxyHasRewrittenThem(t *testing.T) {
 	f := apitest.Start(t)
 	for _, contentType := range []string{
+		"text/plain; action=Idempotency-Key+If-None-Match",
+		`TEXT/PLAIN ;  ACTION="if-none-match+IDEMPOTENCY-KEY"; a=b`,
 		"text/plain; drystone-requires=Idempotency-Key+If-None-Match",
 		"text/plain;drystone-requires=idempotency-key+if-none-match",
 		`TEXT/PLAIN ;  DRYSTONE-REQUIRES="IDEMPOTENCY-KEY+IF-NONE-MATCH"`,
@@ -105,6 +107,16 @@ func TestRequiredHeadersAfterAProxyHasRewrittenThem(t *testing.T) {
 	// The list is no part of the command, so a retry without it is a duplicate.
 	f.Call("PUT", "/v1/kv/k", []byte("a"), "Idempotency-Key", "once", "If-None-Match", "*").
 		Want(t, 200, `{"revision":"r2"}`+"\n")
+}
+
+func TestRequiredHeadersIgnoreForeignAction(t *testing.T) {
+	f := apitest.Start(t)
+	for _, action := range []string{"store", `"urn:shop:order"`, "If-Match+more", "Date", `""`} {
+		a := f.Call("PUT", "/v1/kv/k", []byte("a"), "Content-Type", "application/soap+xml; action="+action)
+		if a.Status != 200 {
+			t.Errorf("action=%s: %d %s", action, a.Status, a.Body)
+		}
+	}
 }
 
 func TestRequiredHeadersIncludeContentType(t *testing.T) {

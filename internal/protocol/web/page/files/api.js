@@ -106,9 +106,10 @@ let dropsHeaders = false;
 function announce(path, headers) {
   const names = ["Idempotency-Key", "If-Match", "If-None-Match"].filter((name) => headers[name]);
   if (names.length === 0) return headers;
-  const type = headers["Content-Type"] || "text/plain";
+  // Firewalls with the OWASP rules refuse text/plain, and most names of parameters.
+  const type = headers["Content-Type"] || "application/octet-stream";
   const list = names.join("+");
-  const announced = `${type}; drystone-requires=${list}`;
+  const announced = `${type}; action=${list}`;
   return { ...headers, "Content-Type": announced, ...requires(path, list) };
 }
 

@@ -34,7 +34,7 @@ respond = () => new Response("{}");
 await trace("DELETE", "v1/kv/k", undefined, { "Idempotency-Key": "k", "If-Match": '"r1"' });
 assert.equal(
   sent[0].headers["Content-Type"],
-  "text/plain; drystone-requires=Idempotency-Key+If-Match",
+  "application/octet-stream; action=Idempotency-Key+If-Match",
 );
 assert.equal(sent[0].headers["Drystone-Requires"], "Idempotency-Key+If-Match");
 await trace("POST", "http://other.test/v1/stacks/s/push", "a", { "Idempotency-Key": "k" });
