@@ -100,7 +100,8 @@ type Value struct {
 	// which every conditional write fails.
 	Revision string
 	// ExpiresIn is the time that the key had left, in whole milliseconds. It is 0 if the key has no
-	// TTL. A stale read may report up to 10 s too much, besides its own age.
+	// TTL. A stale read may report up to 10 s too much, besides its own age. It is negative if a
+	// proxy has removed the headers that report the TTL, and a Put with such a TTL fails.
 	ExpiresIn time.Duration
 }
 
@@ -114,6 +115,9 @@ func (c *Client) Get(ctx context.Context, key string, o ReadOptions) (Value, err
 	revision := parseRevision(r.tag)
 	const maxMs = uint64(math.MaxInt64 / time.Millisecond)
 	expiresIn := time.Duration(min(r.expiresInMs, maxMs)) * time.Millisecond
+	if expiresIn == 0 && r.Term == 0 && !r.hasOp { // a node sends both with every key
+		expiresIn = -time.Millisecond
+	}
 	return Value{Meta: r.Meta, Value: r.body, Revision: revision, ExpiresIn: expiresIn}, nil
 }
 

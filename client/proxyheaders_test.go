@@ -138,3 +138,19 @@ func TestProxyRemovesHeadersOfWatch(t *testing.T) {
 		})
 	}
 }
+
+func TestProxyRemovesTTL(t *testing.T) {
+	for want, headers := range map[time.Duration][]string{
+		0:                 {"Drystone-Term", "2", "Drystone-Op", "12"},
+		time.Second:       {"Drystone-Expires-In-Ms", "1000"},
+		-time.Millisecond: {"ETag", `"r12"`},
+	} {
+		overPipes(t, func(t *testing.T) {
+			c := newClient(t, soon, newNode(t, hasValue(headers...)).URL)
+			v, err := c.Get(t.Context(), "k", ReadOptions{})
+			if err != nil || string(v.Value) != "ten" || v.ExpiresIn != want {
+				t.Errorf("with %q, Get returns %q, the TTL %v, and %v", headers, v.Value, v.ExpiresIn, err)
+			}
+		})
+	}
+}

@@ -96,6 +96,9 @@ func restoreAlarm(ctx context.Context, cl *client.Client, queue, key string) err
 	if err != nil {
 		return ignoreMissingKey(err)
 	}
+	if counter.ExpiresIn < 0 {
+		return unknownTTLError(key)
+	}
 	alarm := client.Fields{"do": "push", "stack": queue + deadSuffix, "delay_ms": counter.ExpiresIn}
 	for _, field := range []string{"value", "encoding", "unique", "group", "group_concurrency"} {
 		if value, ok := head.Push[field]; ok {

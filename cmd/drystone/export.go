@@ -103,6 +103,7 @@ func withExport(
 				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
 				omitted.inStacks.UniqueNames = int(meta.UniqueNames)
 				omitted.inStacks.Limits = int(meta.LimitedStacks)
+				omitted.areCountsLost = meta.Term == 0 && meta.Op == 0
 				return err
 			})
 		})

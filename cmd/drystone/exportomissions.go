@@ -19,6 +19,8 @@ type omissions struct {
 	// A node does not count pauses and errors. So for a running cluster, evidence searches the export
 	// for a sign of them. It is nil for a SOURCE.
 	evidence *textFinder
+	// areCountsLost is set if a proxy has removed the headers that have inStacks.
+	areCountsLost bool
 }
 
 // watch returns a writer that passes a node's export on to w, and looks for stacks that may lose a
@@ -48,6 +50,9 @@ func (o *omissions) warn(c *cobra.Command) {
 	}
 	if o.inStacks.UniqueNames > 0 {
 		omitted = append(omitted, "the unique names of jobs")
+	}
+	if o.areCountsLost {
+		omitted = append(omitted, "any limits of stacks and unique names of jobs")
 	}
 	for _, detail := range omitted {
 		c.PrintErrln("warning: the export omits " + detail)

@@ -114,6 +114,8 @@ The exit status is 4 if the key does not exist.`,
 					return err
 				case !g.JSON:
 					return cli.PrintValues(c.OutOrStdout(), [][]byte{r.Value})
+				case r.ExpiresIn < 0:
+					return unknownTTLError(args[0])
 				}
 				texts, encoding := cli.JSONStrings([][]byte{r.Value})
 				return cli.PrintJSON(c.OutOrStdout(), struct {
@@ -196,4 +198,10 @@ func newKVDelete(g *cli.Globals) *cobra.Command {
 	}
 	addCondition(c, &o.If)
 	return c
+}
+
+// unknownTTLError returns the failure of a command that needs a TTL which a proxy has withheld.
+func unknownTTLError(key string) error {
+	return cli.Errorf("the TTL of the key %q is not known, because a proxy removes the headers of "+
+		"responses", key).WithNext("Configure the proxy to pass all headers on.")
 }

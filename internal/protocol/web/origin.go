@@ -56,7 +56,7 @@ func (x *Exchange) allowOrigin(origin []string) bool {
 
 var exposedHeaders = []string{"Date, ETag, Idempotency-Replayed, Drystone-Index, " +
 	"Drystone-Prefix, Drystone-Role, Drystone-Limited-Stacks, Drystone-Unique-Names, " +
-	"Drystone-Bare-Request"}
+	"Drystone-Bare-Request, Drystone-Expires-In-Ms, Drystone-Op"}
 
 // advertisedOrigin matches an HTTP address that a member has advertised. Nothing else may get into
 // a header.

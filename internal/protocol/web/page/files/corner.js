@@ -30,7 +30,7 @@ async function send(app, call, says, mayRetry = true) {
   app.draw();
   const target = (app.player.target = new Target(app));
   sent.reply = await app.source.call(call.method, call.path, call.body, call.headers);
-  target.index = Number(sent.reply?.headers?.get("Drystone-Index"));
+  target.index = Number(sent.reply?.headers?.get("Drystone-Index") ?? sent.reply?.body?.index ?? 0);
   app.draw();
   return sent.reply;
 }

@@ -127,7 +127,9 @@ class Copy {
       if (reply.status !== 404) this.isWhole = false; // a reported stack may have been deleted
       return null;
     }
-    return { body: reply.body, index: Number(reply.headers?.get("Drystone-Index")) };
+    const index = reply.headers?.get("Drystone-Index");
+    if (!index) this.isWhole = false; // a proxy has removed it, so later writes cannot be undone
+    return { body: reply.body, index: Number(index) };
   }
 
   /** @type {(type:string)=>Promise<{name:string, value:string, index:number}[]>} */

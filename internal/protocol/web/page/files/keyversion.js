@@ -33,6 +33,19 @@ export const absent = versionOf("", new Uint8Array(), "");
 export class BusyKey extends Refusal {}
 
 /**
+ * Returns the ETag of the reply for an existing key.
+ * @param {Reply} reply
+ * @throws {Refusal}
+ */
+export function requireETag({ headers }) {
+  const etag = headers?.get("ETag");
+  if (etag) return etag;
+  throw new Refusal(
+    "The key's revision is not known, because a proxy has removed the header ETag. Configure the proxy to pass all headers on.",
+  );
+}
+
+/**
  * Reads the value and the TTL of one revision.
  * @type {(app:App, name:string)=>Promise<Version>}
  * @throws {Refusal}
@@ -45,7 +58,7 @@ export async function readKey(app, name) {
     ]);
     if (value.status === 404) return absent;
     const [row] = listed.body.rows;
-    if (!value.headers?.get("ETag")?.endsWith(`"${row?.revision}"`)) continue;
+    if (!requireETag(value).endsWith(`"${row?.revision}"`)) continue;
     const ms = row.expires_in_ms;
     const ttl = ms === undefined ? "" : `${Math.max(1, Math.ceil(ms / 1000))}s`;
     return versionOf(row.revision, value.bytes || absent.bytes, ttl);

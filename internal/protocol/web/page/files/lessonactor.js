@@ -116,7 +116,7 @@ export class Actor {
   async indexOf(write) {
     const r = await write;
     if (failure(r)) throw new Error(failure(r));
-    return Number(r.headers?.get("Drystone-Index"));
+    return Number(r.headers?.get("Drystone-Index") ?? r.body?.index);
   }
 
   /**

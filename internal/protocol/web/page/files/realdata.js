@@ -2,6 +2,7 @@
 // condition with which it is sent.
 import { readNow, Refusal } from "./confirm.js";
 import { html } from "./html.js";
+import { requireETag } from "./keyversion.js";
 import { pathOf } from "./names.js";
 import { decoded, escaped, plural, shown, timeSpan, utf8 } from "./text.js";
 
@@ -46,16 +47,22 @@ export const realPop = (app, name) => ({
 /** @type {(app:App, call:Call)=>Write} */
 export const realPut = (app, call) => ({
   read: async () => {
-    const { status, headers, bytes = new Uint8Array() } = await readNow(app, call.path, [404]);
+    const reply = await readNow(app, call.path, [404]);
+    const { status, headers, bytes = new Uint8Array() } = reply;
     if (status === 404) return { etag: "" };
     const value = utf8(bytes) ?? escaped(bytes.subarray(0, maxShown));
     const ttlMs = Number(headers?.get("Drystone-Expires-In-Ms"));
-    return { etag: headers?.get("ETag"), value: decoded(value, "", maxShown), ttlMs };
+    const ttl = ttlMs ? `, and removes its TTL of ${timeSpan(ttlMs)}` : "";
+    // A node sends this header with every key. Without it, a proxy may have removed the TTL too.
+    const isTTLKnown = ttlMs > 0 || headers?.has("Drystone-Op");
+    return {
+      etag: requireETag(reply),
+      value: decoded(value, "", maxShown),
+      ttl: isTTLKnown ? ttl : ", and removes any TTL that it has",
+    };
   },
-  describe: ({ etag, value, ttlMs }) =>
-    etag
-      ? html`It replaces the value ${shown(value)}${ttlMs ? `, and removes its TTL of ${timeSpan(ttlMs)}` : ""}.`
-      : "The key does not exist yet.",
+  describe: ({ etag, value, ttl }) =>
+    etag ? html`It replaces the value ${shown(value)}${ttl}.` : "The key does not exist yet.",
   compare: (before, now) => (before.etag === now.etag ? "" : "Another client has changed the key."),
   request: ({ etag }) => ({
     ...call,
