@@ -155,8 +155,8 @@
 //     still be applied later; see [Fate.Final].
 //   - [Client.Fence] makes the outcome final. Unless the write was already applied, the cluster
 //     records that it must never be executed. Fence is itself a write.
-//   - [Client.Settle] calls Request, and then Fence if the outcome is not final yet. It is the
-//     usual choice.
+//   - [Client.Settle] calls Request, and then Fence unless the write is applied or fenced. It is
+//     the usual choice.
 //   - [Client.Forget] removes the stored reply of one write. A retry with the same idempotency key
 //     is then executed as a new write.
 //   - [Client.FreeReplies] removes the large replies to this client's finished writes with

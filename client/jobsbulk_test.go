@@ -131,7 +131,7 @@ func TestEnqueueManyStaysWithinALowLimit(t *testing.T) {
 	jobs := client.NewJobs[string](c, strings.Repeat("<", 500))
 	values := slices.Repeat([]string{strings.Repeat(`"`, 511)}, 300)
 	named := func(string) client.EnqueueOptions {
-		return client.EnqueueOptions{Unique: strings.Repeat("\x01", 220) + client.NewKey()}
+		return client.EnqueueOptions{Unique: strings.Repeat("\x01", 220) + client.NewKey()[:26]}
 	}
 	for _, options := range []func(string) client.EnqueueOptions{nil, named} {
 		_, err := jobs.EnqueueMany(t.Context(), values, options)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -161,7 +162,7 @@ func (q *Jobs[T]) EnqueueWhen(ctx context.Context, parts []string, value T, o En
 // With that name, the push of the alarm would be a duplicate.
 func renameAlarm(unique string) string {
 	start := unique[:min(len(unique), MaxUniqueBytes-len("#")-alarmSuffixBytes)]
-	return strings.ToValidUTF8(start, "") + "#" + NewKey()[:alarmSuffixBytes]
+	return strings.ToValidUTF8(start, "") + "#" + rand.Text()[:alarmSuffixBytes]
 }
 
 // createFanIn writes the markers, and in its last transaction the rest. Until then, the fan-in does
@@ -312,7 +313,7 @@ func (c *Client) getFanIn(ctx context.Context, n fanInName) (fanIn, error) {
 	if json.Unmarshal(head.Value, &f) != nil || len(f.ID) != fanInIDDigits {
 		return f, foreignKeyError(n.headKey(), "the head of a pending job")
 	}
-	f.ttl = head.ExpiresIn
+	f.ttl = max(0, head.ExpiresIn)
 	if f.ttl == 0 && f.Push != nil { // a proxy has removed the header with the TTL
 		f.ttl = 2 * time.Duration(f.Push.KeepMs) * time.Millisecond
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"iter"
@@ -38,7 +39,7 @@ func isLabel(label string) bool {
 // newLockValue returns a value that no other holder has. It shortens the host's name if a label
 // leaves too little space.
 func newLockValue(host, label string) string {
-	rest := fmt.Sprintf(":%d:%s", os.Getpid(), NewKey())
+	rest := fmt.Sprintf(":%d:%s", os.Getpid(), rand.Text())
 	if label == "" {
 		return host + rest
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"crypto/rand"
 	"errors"
 	"regexp"
 	"strings"
@@ -12,7 +13,7 @@ import (
 func TestLockLabelValue(t *testing.T) {
 	for _, host := range []string{"", "web-1", "my host", "fe80::1", strings.Repeat("é", 127)} {
 		for _, label := range []string{
-			"a", " [::1]:80 é ", "h:1:" + NewKey() + " inner", strings.Repeat("x", MaxLabelBytes),
+			"a", " [::1]:80 é ", "h:1:" + rand.Text() + " inner", strings.Repeat("x", MaxLabelBytes),
 			strings.Repeat("x", MaxLabelBytes-1),
 		} {
 			value := newLockValue(host, label)
@@ -38,7 +39,7 @@ func TestLockLabelIsChecked(t *testing.T) {
 			if !errors.Is(err, &Error{Code: codeBadRequest}) {
 				t.Errorf("the label %q gets %v", label, err)
 			}
-			if h := holderOf([]byte("h:1:" + NewKey() + " " + label)); !h.Held || h.Label != "" {
+			if h := holderOf([]byte("h:1:" + rand.Text() + " " + label)); !h.Held || h.Label != "" {
 				t.Errorf("another writer's label %q gives %+v", label, h)
 			}
 		}

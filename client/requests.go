@@ -13,8 +13,8 @@ const (
 	OutcomePending = "pending"
 	// OutcomeFenced means that the request was not applied, and never will be.
 	OutcomeFenced = "fenced"
-	// OutcomeForgotten means that the cluster has dropped the request's reply from its deduplication
-	// table.
+	// OutcomeForgotten means that it is no longer known whether the request was applied: the cluster
+	// would have dropped its reply from the deduplication table by now.
 	OutcomeForgotten = "forgotten"
 	// OutcomeAbsent means that the cluster has no record of the request. It may still arrive and be
 	// executed, unless you fence it.
@@ -69,14 +69,15 @@ func (c *Client) Forget(ctx context.Context, id string) error {
 }
 
 // Settle resolves an unknown outcome. It looks up the request's status, and fences the request
-// unless that is final. The outcome is OutcomeApplied, OutcomeFenced, or, long after the write,
-// OutcomeForgotten. For a write with an idempotency key, OutcomeFenced means that it was not
-// applied within the last Client.Retention: the cluster has no record of earlier requests.
+// unless it is applied or fenced. The outcome is OutcomeApplied, OutcomeFenced, or, long after the
+// write, OutcomeForgotten. The cluster cannot tell the age of an idempotency key that neither the
+// client nor NewKey has generated. For such a key, OutcomeFenced means that the write was not
+// applied within the last Client.Retention.
 func (c *Client) Settle(ctx context.Context, id string) (Fate, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout) // of both
 	defer cancel()
 	fate, err := c.Request(ctx, id)
-	if err != nil || fate.Final() {
+	if err != nil || fate.Outcome == OutcomeApplied || fate.Outcome == OutcomeFenced {
 		return fate, err
 	}
 	return c.Fence(ctx, id)

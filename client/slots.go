@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 )
 
 // The cluster need only remember the writes that a client may still repeat. So the client makes its
@@ -39,16 +40,24 @@ func (s *slot) stored(c *Client, bytes int) {
 	}
 }
 
+// The number of a write is its time in ms, followed by random bits. The start of the slot's name
+// announces that to the cluster, which can then tell an expired key from one that never arrived.
+const (
+	timedSlotMarker = "TIME"
+	slotRandomBits  = 22
+)
+
 // next returns the key of the slot's next write. The numbers grow by random steps. Otherwise two
 // copies of a process, for example in a cloned virtual machine, would give different writes the
 // same key.
 func (s *slot) next() string {
 	var chance [8]byte
 	rand.Read(chance[:])
-	step := 1 + binary.LittleEndian.Uint64(chance[:])>>24
+	step := 1 + binary.LittleEndian.Uint64(chance[:])>>(64-slotRandomBits)
 	if s.name == "" || s.last > math.MaxUint64-step {
-		*s = slot{name: NewKey()}
+		*s = slot{name: timedSlotMarker + rand.Text()[len(timedSlotMarker):]}
 	}
+	s.last = max(s.last, uint64(max(0, time.Now().UnixMilli()))<<slotRandomBits)
 	s.last += step
 	var digits [20]byte
 	return "slot:" + s.name + ":" + string(strconv.AppendUint(digits[:0], s.last, 10))

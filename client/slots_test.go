@@ -103,7 +103,7 @@ func TestLargeRepliesAreFreedFirst(t *testing.T) {
 // TestCopiesOfAProcess: copies of a process have the same slots, but never use the same number in
 // one. A copy that is too late with its number takes another slot.
 func TestCopiesOfAProcess(t *testing.T) {
-	one := slot{name: NewKey(), last: 1}
+	one := slot{name: NewKey()[:26], last: 1}
 	other := one
 	if one.next() == other.next() {
 		t.Error("two copies give one key to two writes")

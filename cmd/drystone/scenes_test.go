@@ -269,7 +269,7 @@ var varying = []struct {
 }{
 	{regexp.MustCompile(`front-[0-9a-z]+`), "front-…"},
 	{regexp.MustCompile(`within [0-9.]+m?s`), "within …"},
-	{regexp.MustCompile(`\b(slot:)?[A-Z2-7]{26}\b(:\d+)?`), "KEY"},
+	{regexp.MustCompile(`\b(slot:)?[A-Z2-7]{26}(_born\d+)?\b(:\d+)?`), "KEY"},
 	{regexp.MustCompile(`stderr: no node has responded yet; .*\n`), ""},
 }
 

@@ -38,3 +38,28 @@ func TestAdminFenceOfForgottenWrite(t *testing.T) {
 	}
 	expect(t, "the admin's own copy", p.run(push(admin, slot+"1")), "fenced")
 }
+
+func TestAdminFenceOfOwnForgottenWrite(t *testing.T) {
+	const slot = "slot:ABCDEFGHIJKLMNOPQRSTUVWXYZ:"
+	p := startCluster(t, 1)[0]
+	admin := gateway.Principal{Name: "boss", Role: operation.Admin}
+	push := func(key string) *gateway.Call {
+		c := p.callAs(admin, native.Push{Stack: "orders", Values: [][]byte{[]byte("order")}})
+		c.SetIdempotencyKey(key)
+		return c
+	}
+	expect(t, "the pushes", p.run(push(slot+"1"), push(slot+"2")), "/1", "/2")
+	for _, op := range []*operation.Description{
+		gateway.LookUpRequest, gateway.FenceRequest, gateway.LookUpRequest,
+	} {
+		c := p.NewCall(gateway.Caller{Principal: admin})
+		c.SetTimeout(gateway.MaxTimeout) // the machine may be busy
+		c.Operation = op
+		c.Options.Kind = op.QueryKind
+		status, e := c.DoOnRequest(t.Context(), api.RequestID{Key: slot + "1"})
+		c.Finish()
+		if e != nil || status.State != api.FateForgotten {
+			t.Errorf("%s returns the status %v and the error %+v", op.Name, status.State, e)
+		}
+	}
+}

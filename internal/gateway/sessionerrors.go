@@ -24,7 +24,8 @@ var sessionErrors = Table{{
 	Title: "Reply is no longer stored",
 	Cause: "The cluster has dropped the reply that this retry needs. In a session, Drystone-Ack " +
 		"has freed it. With a key that the Go client generated, the reply to a later write has " +
-		"replaced it. With a request ID as the key, it was evicted because the table of replies was " +
+		"replaced it, or the key was fenced after its reply had expired. " +
+		"With a request ID as the key, it was evicted because the table of replies was " +
 		"full.",
 	Effect: "This attempt had no effect. An earlier attempt keeps its effect.",
 	Next: "Acknowledge a sequence number only after all replies up to it have arrived. Use " +

@@ -91,7 +91,7 @@ func (c *Call) waitForValue(ctx context.Context) {
 		c.probe(ctx)
 	default:
 		c.recoverDuplicate(ctx, a)
-		c.resolve(a)
+		c.resolve(ctx, a)
 	}
 }
 
@@ -112,7 +112,7 @@ func (c *Call) waitForStreamEntries(ctx context.Context) {
 			// If the reply was too large, escalate repeats the read. The stream entries may have been
 			// deleted by then, and in that case the call waits again.
 			c.escalate(ctx, a)
-			c.resolve(a)
+			c.resolve(ctx, a)
 			foundNothing = c.Err == nil && c.Operation.Empty(c.Result.Reply)
 		}
 		a.Release()
@@ -254,7 +254,7 @@ func (c *Call) waitToWrite(ctx context.Context) {
 		c.submitted = false
 		c.Fail(c.waitError(ctx, a.Result.Code))
 	default:
-		c.resolve(a)
+		c.resolve(ctx, a)
 	}
 }
 
@@ -271,7 +271,7 @@ func (c *Call) waitToRead(ctx context.Context) {
 		}
 		a.Wait = nil
 		c.escalate(ctx, a)
-		c.resolve(a)
+		c.resolve(ctx, a)
 		a.Release()
 		// The state may have changed between the end of the wait and the read, if the read was retried
 		// with a higher reply limit, or ran at the leader. If the read is no longer ready, wait again.

@@ -10,22 +10,25 @@ import { randomBytes, randomInt } from "node:crypto";
 import { type Cluster, Failures, type Persistence, type Reply, type Request } from "./cluster.ts";
 
 const nameCharacters = 26; // with any other length, the cluster would keep each reply
-const maxStep = 2 ** 24;
+// The number of a write is its time in ms, followed by random bits. The start of the slot's name
+// announces that to the cluster, which can then tell an expired key from one that never arrived.
+const timedMarker = "TIME";
+const randomBits = 22;
 
 export class Slot {
   #name = "";
-  #number = 0;
+  #number = 0n;
 
   /**
    * Returns the key of the next write. The numbers grow by random steps, or two copies of a process,
    * as in a cloned virtual machine, would give different writes the same key.
    */
   nextKey(): string {
-    if (!this.#name || this.#number > Number.MAX_SAFE_INTEGER - maxStep) {
-      this.#name = randomBytes(nameCharacters / 2).toString("hex");
-      this.#number = 0;
-    }
-    this.#number += randomInt(1, maxStep);
+    this.#name ||=
+      timedMarker + randomBytes((nameCharacters - timedMarker.length) / 2).toString("hex");
+    const time = BigInt(Date.now()) << BigInt(randomBits);
+    const step = BigInt(randomInt(1, 2 ** randomBits));
+    this.#number = (time > this.#number ? time : this.#number) + step;
     return `slot:${this.#name}:${this.#number}`;
   }
 

@@ -30,13 +30,14 @@ a key looks like a request ID, such as 1.2.3 or 1/2, put it in double quotes:
 is fenced, which means that it never will be.
 
 The cluster keeps an idempotency key for 10 minutes by default (the setting
-request-retention). An older write is reported as not found, or as not applied
-within that time, even if it was applied earlier.
+request-retention). The outcome of an older write is no longer known. If you
+chose its key yourself, it is reported as not found, or as not applied within
+that time, even if it was applied earlier.
 
 Exit status:
   0  the write was applied
   1  the write is fenced: it was not applied, and never will be
-  3  the write is pending, or its reply is no longer stored
+  3  the write is pending, or its outcome is no longer known
   4  the cluster has no record of the write, which may still arrive`,
 		Example: `  drystone request order-17
   drystone request --fence order-17`,
@@ -135,8 +136,9 @@ func (g *Globals) outcomeError(id, outcome string, retention time.Duration) erro
 	case client.OutcomeForgotten:
 		f = &Failure{
 			Status: ExitUnknown,
-			Text:   fmt.Sprintf("request %s has finished, but its reply is no longer stored", id),
-			Next:   "Read the affected data to find out whether it was applied.",
+			Text: fmt.Sprintf("the outcome of request %s is no longer known: its reply is no longer "+
+				"stored, and it may have been applied", id),
+			Next: "Read the affected data to find out whether it was applied.",
 		}
 	case client.OutcomeAbsent:
 		f = &Failure{

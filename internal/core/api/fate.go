@@ -25,7 +25,8 @@ const (
 	// FateFenced: it can never apply.
 	FateFenced
 	// FateForgotten: it can never apply from now on. What became of it is known no more: its reply
-	// was acknowledged, or its session is gone.
+	// was acknowledged, or its session is gone. A query also reports it for a generated key whose reply
+	// may have expired, which can still apply until it is fenced.
 	FateForgotten
 	// FateForeign: its session or its node-assigned ID belongs to another scope. Clients get
 	// CodeForbidden instead.

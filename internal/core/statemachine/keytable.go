@@ -29,6 +29,7 @@ type keyTable struct {
 	sought lookup
 
 	retries retryFilter
+	dropped droppedKeys
 
 	others  int    // rows that are not replies
 	bytes   uint64 // what the rows count
@@ -133,6 +134,9 @@ func (t *keyTable) store(id keyID, fields rowFields, reply body) {
 	l := t.seek(id)
 	hash, taken := l.hash, l.taken
 	if l.found {
+		if fields.number <= l.row.number { // not the next write of a slot, so the row has expired
+			t.dropped.add(l.row)
+		}
 		t.remove(l.row)
 		_, taken = t.byHash[hash]
 	}
@@ -211,6 +215,7 @@ func (t *keyTable) evictOne(logTime, retentionMs uint64) bool {
 	if !expired(row.storedAt, logTime, retentionMs) {
 		return false
 	}
+	t.dropped.add(row)
 	t.remove(row)
 	return true
 }

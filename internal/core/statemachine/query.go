@@ -29,6 +29,10 @@ func (s *State) AnswerWithin(kind api.QueryKind, query []byte, maxReply uint64) 
 	if kind == api.PendingQuery && status.State == api.FateAbsent {
 		status.State = api.FatePending
 	}
+	isUnapplied := status.State == api.FateAbsent || status.State == api.FateFenced
+	if isUnapplied && s.mayHaveExpired(keyID{id.Scope, id.Key}) {
+		status.State = api.FateForgotten
+	}
 	return s.encodeRequestStatus(status, maxReply)
 }
 

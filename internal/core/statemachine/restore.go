@@ -45,6 +45,7 @@ func (s *State) Restore(r io.Reader) error {
 	}
 	fresh.reportsWakeUps = s.reportsWakeUps // blocked requests go on waiting
 	*s = *fresh
+	s.estimateDroppedKeys()
 	s.point.Due = s.nextDeadline()
 	return nil
 }

@@ -219,7 +219,8 @@ func TestInvalidWideFileKeepsNamesOutsideASCII(t *testing.T) {
 
 func TestInvalidLineLeavesItsTokenNoRole(t *testing.T) {
 	own := Grant{"app", operation.Admin, ""}.Line("app")
-	first, last := Grant{"a", operation.Writer, "a/"}.Line("a"), Grant{"z", operation.Admin, ""}.Line("z")
+	first := Grant{"a", operation.Writer, "a/"}.Line("a")
+	last := Grant{"z", operation.Admin, ""}.Line("z")
 	inForce, _ := ParseTokens([]byte(first + own + last))
 	want, _ := ParseTokens([]byte(first + last))
 	for _, edit := range [][2]string{

@@ -112,7 +112,8 @@ func TestRequiredHeadersAfterAProxyHasRewrittenThem(t *testing.T) {
 func TestRequiredHeadersIgnoreForeignAction(t *testing.T) {
 	f := apitest.Start(t)
 	for _, action := range []string{"store", `"urn:shop:order"`, "If-Match+more", "Date", `""`} {
-		a := f.Call("PUT", "/v1/kv/k", []byte("a"), "Content-Type", "application/soap+xml; action="+action)
+		contentType := "application/soap+xml; action=" + action
+		a := f.Call("PUT", "/v1/kv/k", []byte("a"), "Content-Type", contentType)
 		if a.Status != 200 {
 			t.Errorf("action=%s: %d %s", action, a.Status, a.Body)
 		}

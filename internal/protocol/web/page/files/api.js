@@ -69,8 +69,11 @@ export async function findNode(leave = false) {
 /** @param {string} path below a node's page */
 export const url = (path) => new URL(path.replace(/^\//, ""), endpoints.current).href;
 
-export const newKey = () =>
-  `page-${Array.from(crypto.getRandomValues(new Uint8Array(8)), (b) => b.toString(36)).join("")}`;
+/** Returns a key with its time, so that a node can tell whether its reply may have expired. */
+export function newKey() {
+  const random = Array.from(crypto.getRandomValues(new Uint8Array(8)), (b) => b.toString(36));
+  return `page-${random.join("")}_born${Date.now()}`;
+}
 
 /**
  * Calls the node in use. If that does not respond, a call that is safe to repeat goes to another one.

@@ -29,10 +29,7 @@ import { shown, size } from "./text.js";
  * @property {string} name
  * @property {Uint8Array} bytes
  * @property {string} ttl
- * @property {number} sentAt in Unix milliseconds
  */
-
-const deduplicationMs = 600_000; // for which the cluster stores the outcome of a write
 
 export class Editor {
   /** @param {App} app @param {string} name "" for a new key */
@@ -114,7 +111,7 @@ export class Editor {
     }
     const revision = reply.body.result?.revision;
     if (revision && save.name === this.name) this.rebase(save, revision);
-    else if (Date.now() - save.sentAt < deduplicationMs) this.unresolved = null;
+    else if (reply.body.outcome !== "forgotten") this.unresolved = null;
   }
 
   /** Writes the form in place of a version, and reports whether that was current. @param {Version} expected */
@@ -125,7 +122,6 @@ export class Editor {
       name: this.name,
       bytes: this.base?.binary ? this.base.bytes : this.draft.bytes,
       ttl: this.ttl.trim(),
-      sentAt: Date.now(),
     };
     const path = pathOf("kv", save.name, save.ttl && `?ttl=${encodeURIComponent(save.ttl)}`);
     const reply = await write(this.app, "PUT", path, save.bytes, {
