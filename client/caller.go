@@ -111,6 +111,7 @@ func named(method, operation string, in any) (k call, unfit error) {
 	}
 	var text bytes.Buffer
 	err := jsonvalue.WriteStandard(&text, in)
+	text.WriteByte('\n')
 	if err == nil {
 		err = checkStrings(text.Bytes(), in)
 	}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,10 +20,12 @@ state, along with any writes that it has lost, and the nodes serve again. If a
 new release has caused the difference, a rollback of the program loses nothing.
 
 The command is refused while a member has the earlier state. After their start,
-the nodes of a cluster wait for such a member for 75 seconds.`,
-		Example: "  drystone settings accept-replay --timeout 3m",
+the nodes of a cluster wait for such a member for 75 seconds. So without
+--timeout, the command waits for up to 3 minutes.`,
+		Example: "  drystone settings accept-replay",
 		Args:    cli.ExactArgs(),
 		RunE: func(c *cobra.Command, _ []string) error {
+			g.SetDefaultTimeout(3 * time.Minute)
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
 				var meta client.Meta
 				caller := cl.With(client.CallOptions{WriteOptions: g.Write(), Meta: &meta})

@@ -274,6 +274,59 @@ func TestReplayThatDiffersRaisesNoVersion(t *testing.T) {
 	})
 }
 
+// The previous release of drystone could not open a cluster whose version has risen.
+func TestReplayThatDiffersRaisesNoClusterVersion(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			localcluster.InBubble(t, func(t *testing.T) {
+				release, flags := firstRelease, []string{"--hold-upgrades"}
+				c := newCluster(t, size, func(_ int, o drystone.Options) (*drystone.Node, error) {
+					o.Flags = append(o.Flags, flags...)
+					app := release()
+					compareRarely(app)
+					return app.Start(o)
+				})
+				restartWith := func(next func() *drystone.App[ticket], want uint64) {
+					t.Helper()
+					release = next
+					c.restart(c.all()...)
+					awaitComparisons()
+					if got := readStatus[api.Status](c.node(0)).ClusterVersion; got != want {
+						t.Errorf("the cluster has version %d, want %d", got, want)
+					}
+				}
+				c.drawTicket()
+				flags = nil
+				restartWith(mistakes["changed write"], api.MinClusterVersion)
+				restartWith(firstRelease, api.ClusterVersion)
+			})
+		})
+	}
+}
+
+// A release with a new version may hash the state differently, but must give the same results.
+func TestReplayOfNewVersionChecksResults(t *testing.T) {
+	localcluster.InBubble(t, func(t *testing.T) {
+		c := newReleasedCluster(t, 1, compareRarely)
+		c.drawTicket()
+		if err := c.node(0).Write(t.Context(), "show", 0, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.release = func() *drystone.App[ticket] {
+			app := mistakes["changed write"]()
+			app.Upgrade(2, nil)
+			return app
+		}
+		c.restart(0)
+		awaitComparisons()
+		c.wantReplayRefusal(0)
+		c.release = firstRelease
+		c.restart(0)
+		awaitComparisons()
+		c.wantTicket("after the rollback", "first")
+	})
+}
+
 // A worker's calls fail at a node whose replay differs. The node must stay up for the acceptance.
 func TestReplayThatDiffersOutlastsWorkers(t *testing.T) {
 	localcluster.InBubble(t, func(t *testing.T) {

@@ -62,6 +62,6 @@ func TestReplayThatDiffers(t *testing.T) {
 		helm upgrade drystone deploy/chart --reuse-values --set image=localhost/counter:right,replicas=3`)
 	awaitRefusal("drystone-0 drystone-1 drystone-2", "")
 	o.run(counter + `kubectl port-forward pod/drystone-0 12381:12380 &
-		./right settings accept-replay --timeout 3m --endpoints localhost:12381`)
+		./right settings accept-replay --endpoints localhost:12381`)
 	expectCount("6")
 }

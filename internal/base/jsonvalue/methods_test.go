@@ -29,7 +29,7 @@ type (
 	viaText          int
 	viaTextPointer   int
 	viaAll           int // only the preferred methods work
-	viaBothTexts     int // only AppendText works
+	viaBothTexts     int
 	declinesToText   int // MarshalJSONTo and UnmarshalJSONFrom return errors.ErrUnsupported
 	declines         int // likewise, and it has no other method
 	prefixed         string
@@ -91,8 +91,24 @@ func (viaAll) MarshalJSON() ([]byte, error)                   { return nil, errN
 func (*viaAll) UnmarshalJSON([]byte) error                    { return errNotPreferred }
 
 func (n viaBothTexts) AppendText(b []byte) ([]byte, error) { return fmt.Append(b, int(n)+100), nil }
-func (viaBothTexts) MarshalText() ([]byte, error)          { return nil, errNotPreferred }
+func (n viaBothTexts) MarshalText() ([]byte, error)        { return formatShifted(n) }
 func (n *viaBothTexts) UnmarshalText(b []byte) error       { return parseShifted(b, n) }
+
+// endpoint has its own MarshalText, and gets an AppendText that omits the port from its address.
+type endpoint struct {
+	netip.Addr
+	Port uint16
+}
+
+func (e endpoint) MarshalText() ([]byte, error) {
+	return netip.AddrPortFrom(e.Addr, e.Port).MarshalText()
+}
+
+func (e *endpoint) UnmarshalText(b []byte) error {
+	parsed, err := netip.ParseAddrPort(string(b))
+	*e = endpoint{parsed.Addr(), parsed.Port()}
+	return err
+}
 
 func (declinesToText) MarshalJSONTo(*jsontext.Encoder) error      { return errors.ErrUnsupported }
 func (*declinesToText) UnmarshalJSONFrom(*jsontext.Decoder) error { return errors.ErrUnsupported }
@@ -137,7 +153,7 @@ func (g typeGenerator) leaf() reflect.Value {
 	n := g.IntN(3)
 	if g.withSkipped && g.IntN(2) == 0 {
 		return g.pick(viaToPointer(n), viaJSONPointer(n), viaAppendPointer(n), viaTextPointer(n),
-			promotedPointer{viaToPointer(n)})
+			promotedPointer{viaToPointer(n)}, endpoint{netip.IPv6Loopback(), 80})
 	}
 	return g.pick(n, viaTo(n), viaJSON(n), viaAppend(n), viaText(n), viaAll(n), viaBothTexts(n),
 		declinesToText(n), declines(n), prefixed("a"), promoted{viaTo(n)}, json.Number("1.5"),
@@ -147,7 +163,8 @@ func (g typeGenerator) leaf() reflect.Value {
 func (g typeGenerator) key() reflect.Value {
 	n := g.IntN(3)
 	if g.withSkipped && g.IntN(2) == 0 {
-		return g.pick(viaAppendPointer(n), viaTextPointer(n), prefixed("a"), viaToPointer(n))
+		return g.pick(viaAppendPointer(n), viaTextPointer(n), prefixed("a"), viaToPointer(n),
+			endpoint{netip.IPv6Loopback(), 80})
 	}
 	return g.pick("a", viaTo(n), viaJSON(n), viaAppend(n), viaText(n), viaBothTexts(n),
 		declinesToText(n), netip.IPv6Loopback())
@@ -285,6 +302,8 @@ func TestMethodsInSpecialCases(t *testing.T) {
 		{stablejson.Current, map[folded]int{"a": 1, "A": 2}, `two keys`},
 		{stablejson.Current, map[prefixed]int{"\xff": 1}, `not valid UTF-8`},
 		{stablejson.Input, onlyAppend(1), `1`},
+		{stablejson.Input, map[string][]onlyJSON{"a": {1}}, `{"a":[1]}`},
+		{stablejson.Current, endpoint{netip.IPv6Loopback(), 80}, `"[::1]:80"`},
 		{stablejson.Go126, []any{viaTo(1), viaAppend(1), viaJSONPointer(1)}, `[1,1,1]`},
 		{stablejson.Go126, map[prefixed][]viaAppend{"a": {1}}, `{"a":"AQ=="}`},
 	} {
@@ -303,13 +322,34 @@ func TestMethodsForOneDirection(t *testing.T) {
 		input     any
 		isMisread bool
 	}{
-		{new(onlyFrom(1)), true}, {&map[string][]onlyJSON{"a": {1}}, true},
+		{new(onlyFrom(1)), true}, {&map[string][]onlyFrom{"a": {1}}, true}, {new(onlyJSON(1)), false},
 		{new(lowercased("Anna")), false}, {new(onlyAppend(1)), false}, {new(viaTo(1)), false},
 		{new([]onlyFrom), false},
 	} {
 		err := NewRoundTripCheck(stablejson.Input, reflect.TypeOf(c.input).Elem()).Sent(c.input)
 		if (err != nil) != c.isMisread {
 			t.Errorf("%T: got the error %v", c.input, err)
+		}
+	}
+}
+
+// Only a value with a skipped method takes the slow path, and not each type with an interface.
+func TestMethodsAreSearchedWithinInterfaces(t *testing.T) {
+	type row struct {
+		At    time.Time
+		Extra any
+	}
+	cycle := []any{nil}
+	cycle[0] = cycle
+	for i, c := range []struct {
+		value any
+		want  bool
+	}{
+		{nil, false}, {[]row{{}, {Extra: map[string]any{"a": []any{1, time.Time{}}}}}, false},
+		{[]row{{}, {Extra: map[string]any{"a": viaTextPointer(1)}}}, true}, {cycle, true},
+	} {
+		if got := maySkipMethods(reflect.ValueOf(c.value), 0); got != c.want {
+			t.Errorf("value %d takes the slow path: %v", i, got)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 // and &. Like the dialect stablejson.Current, it also calls the encoding methods that json.Marshal
 // skips although json.Unmarshal calls their counterparts.
 func WriteStandard(to io.Writer, v any) error {
-	if v != nil && maySkipMethods(reflect.TypeOf(v)) {
+	if maySkipMethods(reflect.ValueOf(v), 0) {
 		return jsonv2.MarshalWrite(to, v, standardOptions, skippedMethodsOption)
 	}
 	return jsonv2.MarshalWrite(to, v, standardOptions)
@@ -49,24 +49,84 @@ func callSkippedMethod[P any](e *jsontext.Encoder, pointer P) error {
 			return err
 		}
 		return e.WriteToken(jsontext.String(name))
-	case !isKey && asValue:
+	case isKey || !asValue:
+		return errors.ErrUnsupported
+	case stablejson.Current.MethodsOf(v.Type()).Has(stablejson.EncodesJSON):
 		return jsonv2.MarshalEncode(e, pointer, jsonv2.WithMarshalers(nil))
 	}
-	return errors.ErrUnsupported
+	text, _, err := stablejson.Current.OwnEncoding(v)
+	if err != nil {
+		return err
+	}
+	return e.WriteToken(jsontext.String(string(text)))
 }
 
-var skippingTypes sync.Map // caches maySkipMethods by type
+// maxSearchDepth ends the search of a value with a cycle, which package json then reports.
+const maxSearchDepth = 1000
 
-// maySkipMethods reports whether a value of type t needs skippedMethodsOption, which is slow.
-func maySkipMethods(t reflect.Type) bool {
-	if cached, ok := skippingTypes.Load(t); ok {
-		return cached.(bool)
+// maySkipMethods reports whether a value needs skippedMethodsOption, which is slow. It looks into
+// the value only where the type has an interface.
+func maySkipMethods(v reflect.Value, depth int) bool {
+	if !v.IsValid() {
+		return false
 	}
+	contents := contentsOf(v.Type())
+	if contents.hasSkippedMethod || !contents.hasInterface {
+		return contents.hasSkippedMethod
+	}
+	if depth > maxSearchDepth {
+		return true
+	}
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return maySkipMethods(v.Elem(), depth+1)
+	case reflect.Struct:
+		for _, i := range contents.fields {
+			if maySkipMethods(v.Field(i), depth+1) {
+				return true
+			}
+		}
+		return false
+	}
+	for _, element := range v.Seq2() {
+		if maySkipMethods(element, depth+1) {
+			return true
+		}
+	}
+	return false
+}
+
+// typeContents describes the types within the JSON of a type.
+type typeContents struct {
+	hasSkippedMethod bool
+	hasInterface     bool
+	fields           []int // of a struct, the indexes of the fields that JSON may encode
+}
+
+var contentsByType sync.Map // caches contentsOf
+
+func contentsOf(t reflect.Type) *typeContents {
+	if cached, ok := contentsByType.Load(t); ok {
+		return cached.(*typeContents)
+	}
+	contents := new(typeContents)
 	values, keys := typesWithin(t, stablejson.Encodes)
-	maySkip := slices.ContainsFunc(append(values, keys...), func(t reflect.Type) bool {
+	for _, t := range append(values, keys...) {
 		asValue, asKey := stablejson.SkippedByStandard(t)
-		return asValue || asKey && slices.Contains(keys, t) || t.Kind() == reflect.Interface
-	})
-	skippingTypes.Store(t, maySkip)
-	return maySkip
+		if asValue || asKey && slices.Contains(keys, t) {
+			contents.hasSkippedMethod = true
+		}
+		if t.Kind() == reflect.Interface {
+			contents.hasInterface = true
+		}
+	}
+	if t.Kind() == reflect.Struct {
+		for f := range t.Fields() {
+			if f.IsExported() || f.Anonymous {
+				contents.fields = append(contents.fields, f.Index[0])
+			}
+		}
+	}
+	contentsByType.Store(t, contents)
+	return contents
 }

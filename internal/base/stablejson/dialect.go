@@ -10,8 +10,9 @@ import (
 type Dialect int
 
 const (
-	// Current calls the methods that encoding/json of Go 1.27 calls, in the same order of preference:
-	// MarshalJSONTo, MarshalJSON, AppendText and MarshalText.
+	// Current calls the methods that encoding/json of Go 1.27 calls, in this order of preference:
+	// MarshalJSONTo, MarshalJSON, MarshalText and AppendText. Unlike encoding/json, it prefers
+	// MarshalText, because a struct that has its own may also get AppendText from an embedded field.
 	//
 	// In two places, encoding/json skips the encoding method but calls the decoding method, and so
 	// misreads its own output: for a pointer receiver whose value is not addressable, as in a map,
@@ -19,8 +20,8 @@ const (
 	// decoding method.
 	Current Dialect = iota
 
-	// Input is like Current, for JSON that is decoded into the same type. It ignores MarshalJSONTo
-	// and AppendText of a type without a decoding method, which could not read their output.
+	// Input is like Current, for JSON that is decoded into the same type. It ignores the encoding
+	// methods of a type without a decoding method, which would misread their output.
 	Input
 
 	// Go126 calls MarshalJSON and MarshalText, exactly as encoding/json of Go 1.26 does. Old log
@@ -35,8 +36,8 @@ type Methods uint8
 const (
 	MarshalJSONTo Methods = 1 << iota
 	MarshalJSON
-	AppendText
 	MarshalText
+	AppendText
 
 	UnmarshalJSONFrom
 	UnmarshalJSON
@@ -96,8 +97,11 @@ func (d Dialect) methods(info *typeInfo, isAddressable bool, decoders Methods) M
 	if isAddressable || decodes && d != Go126 {
 		methods |= info.pointerMethods
 	}
-	if d == Go126 || d == Input && !decodes {
+	switch {
+	case d == Go126:
 		methods &^= sinceGo127
+	case d == Input && !decodes:
+		methods &^= Encodes
 	}
 	return methods
 }
@@ -133,7 +137,23 @@ func SkippedByStandard(t reflect.Type) (asValue, asKey bool) {
 	if t.Kind() == reflect.String {
 		standardKeyMethods = 0
 	}
-	return asValue, Current.keyMethods(t) != standardKeyMethods
+	asKey = Current.keyMethods(t) != standardKeyMethods
+	if info.pointerMethods&EncodesText == EncodesText && hasEmbeddedField(t) {
+		return asValue || !info.pointerMethods.Has(EncodesJSON), true // see Current
+	}
+	return asValue, asKey
+}
+
+func hasEmbeddedField(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for f := range t.Fields() {
+		if f.Anonymous {
+			return true
+		}
+	}
+	return false
 }
 
 // IsByte reports whether a slice of t is encoded in base64.

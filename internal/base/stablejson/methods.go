@@ -79,12 +79,12 @@ func callMarshalJSON(m json.Marshaler) ([]byte, error) {
 
 // callTextMethod calls the preferred one of AppendText and MarshalText, and also returns its name.
 func callTextMethod(receiver any, methods Methods) (text []byte, name string, err error) {
-	if methods.Has(AppendText) {
-		text, err = receiver.(encoding.TextAppender).AppendText(nil)
-		return text, "AppendText", err
+	if methods.Has(MarshalText) {
+		text, err = receiver.(encoding.TextMarshaler).MarshalText()
+		return text, "MarshalText", err
 	}
-	text, err = receiver.(encoding.TextMarshaler).MarshalText()
-	return text, "MarshalText", err
+	text, err = receiver.(encoding.TextAppender).AppendText(nil)
+	return text, "AppendText", err
 }
 
 // OwnKey returns the output of the method that encodes a map key. ok is false if there is none.

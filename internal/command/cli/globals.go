@@ -42,6 +42,14 @@ type Globals struct {
 
 const defaultTimeout = 10 * time.Second
 
+// SetDefaultTimeout sets the timeout of a command that needs longer than most, unless the user has
+// set a timeout.
+func (g *Globals) SetDefaultTimeout(timeout time.Duration) {
+	if !g.timeoutGiven {
+		g.Timeout = timeout
+	}
+}
+
 // NewPace returns the httpclient.Pace that sets the timeouts of a command's status requests. Its
 // Limit is --timeout, or zero if the user has not set a timeout.
 func (g *Globals) NewPace() *httpclient.Pace {

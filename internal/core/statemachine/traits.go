@@ -78,6 +78,9 @@ type Traits struct {
 	// Verify returns an error if the machine's replay of the log has given a wrong state. The node
 	// calls it before each snapshot and full backup, and then saves neither.
 	Verify func() error
+	// IsUnverified reports whether Verify fails, or has yet to check the replay. A leader then does not
+	// raise the cluster version, which would prevent a rollback. Any goroutine may call it.
+	IsUnverified func() bool
 	// Discard drops the data. Restore is called next.
 	Discard func()
 	// Builtin means that the machine runs no user code, and so never blocks indefinitely. The

@@ -51,7 +51,7 @@ func (v replayVerdict) refuseAcceptance(probeTime time.Duration) *operation.Refu
 			Status: 503, Code: string(api.CodeQuarantined), Title: "The node is asking the members",
 			Detail: fmt.Sprintf("The node waits for up to %.0f s, in case another member has the "+
 				"recorded state.", probeTime.Seconds()),
-			Next: "Retry after that time, or with a longer timeout, such as --timeout 3m.",
+			Next: "Retry after that time.",
 		}
 	default:
 		refusal.Detail = "This node's replay does not differ from a recorded comparison."

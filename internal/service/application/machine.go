@@ -76,7 +76,8 @@ func (m *Machine) Traits() statemachine.Traits {
 
 		MustWait: m.MustWait, Warnings: m.Warnings,
 		Understands: m.Understands, Lacks: m.Lacks, Succeed: m.Succeed, Recognizes: m.Recognizes,
-		Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard, Verify: m.Verify,
+		Frees: m.Frees, SetHeapTight: m.SetHeapTight, Discard: m.Discard,
+		Verify: m.Verify, IsUnverified: m.IsUnverified,
 	}
 }
 

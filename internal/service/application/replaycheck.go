@@ -90,6 +90,13 @@ func (m *Machine) Verify() error {
 	return nil
 }
 
+// IsUnverified reports whether the replay has given a wrong state, or has yet to be checked. Any
+// goroutine may call it.
+func (m *Machine) IsUnverified() bool {
+	verdict := m.instance.verdict()
+	return verdict.differs() || verdict.state == replayUnchecked
+}
+
 // snapshotMark returns the comparison that the state contradicts, or 0, for the header of a
 // snapshot. A node saves such a state only if it has replayed restored data. Without the mark, the
 // nodes of the new cluster would take that state for correct.

@@ -23,6 +23,9 @@ func replayDifferently(version uint64) (*Machine, *statemachine.Context) {
 
 func TestReplayThatDiffersFailsVerification(t *testing.T) {
 	m, ctx := replayDifferently(api.ClusterVersion)
+	if !m.IsUnverified() || !m.instance.Status().IsCheckingReplay {
+		t.Error("before its check, the state counts as verified")
+	}
 	if m.Verify() == nil {
 		t.Fatal("the wrong state may be saved")
 	}

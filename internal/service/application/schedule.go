@@ -67,11 +67,3 @@ func (s *comparisonSchedule) next(c comparisonStatus, members int, now time.Time
 	}
 	return hashReport{}, false
 }
-
-// atStop returns the command that starts a comparison when the node is about to stop.
-func (s *comparisonSchedule) atStop(c comparisonStatus) hashReport {
-	if c.Tight || max(s.took, c.Took) >= stopComparisonTimeout/2 {
-		return compareResults
-	}
-	return hashReport{}
-}

@@ -7,14 +7,15 @@ import (
 	"github.com/drystone-store/drystone/internal/core/api"
 )
 
-// stopComparisonTimeout limits how long a comparison delays the stop of a node. The comparison
-// covers the whole state if the last hash took less than half of this time, and otherwise only the
-// results of the writes.
+// stopComparisonTimeout limits how long the comparisons delay the stop of a node.
 const stopComparisonTimeout = 2 * time.Second
 
-// CompareAtStop records a comparison that covers the writes since the last one. The next replay is
-// checked against it, and a clean stop usually precedes a new release. Call it after Run has
+// CompareAtStop records comparisons that cover the writes since the last one. The next replay is
+// checked against them, and a clean stop usually precedes a new release. Call it after Run has
 // returned, and once the node accepts no more calls.
+//
+// It first compares the results of the writes, which takes no time and which a release with other
+// types can check too. It then compares the whole state, unless that is known to take too long.
 func (i *Instance) CompareAtStop(n Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), stopComparisonTimeout)
 	defer cancel()
@@ -23,13 +24,23 @@ func (i *Instance) CompareAtStop(n Node) {
 		return
 	}
 	c := queryComparison(ctx, n)
-	hasStarted := c.Writes > 0 && submitOnce(ctx, n, i.schedule.atStop(c))
+	mayHashState := !c.Tight && max(i.schedule.took, c.Took) < stopComparisonTimeout/2
+	hasStarted := c.Writes > 0 && submitOnce(ctx, n, compareResults)
 	for ctx.Err() == nil {
 		c = reportHash(ctx, n, status.NodeID)
-		// The node that has started the comparison stays until it is recorded, because the other
+		isRecorded := hasMajority(c, status.Members)
+		owesState := c.OnlyResults && mayHashState
+		if isRecorded && owesState {
+			hasStarted = submitOnce(ctx, n, hashReport{})
+			if !hasStarted {
+				return
+			}
+			continue
+		}
+		// The node that has started a comparison stays until it is recorded, because the other
 		// members may need this node for their majority.
-		isNeeded := c.Hashing || hasStarted && c.At != 0
-		if !isNeeded || hasMajority(c, status.Members) {
+		isNeeded := owesState || c.Hashing || hasStarted && c.At != 0
+		if isRecorded || !isNeeded {
 			return
 		}
 		select {
