@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/protocol/web/webtest"
 )
 
 func TestRequestWithExpiredGeneratedKey(t *testing.T) {
@@ -22,15 +23,8 @@ func TestRequestWithExpiredGeneratedKey(t *testing.T) {
 	}
 	own := client.NewKey()
 	wantOK(t, at("--key", own, "push", "s", "a")...)
-	wantOK(t, at("settings", "set", "request-retention", "1s")...)
-	for { // only an entry advances log time
-		wantOK(t, at("kv", "put", "k", "v")...)
-		if _, _, status := drystone(t, at("request", own)...); status != 0 {
-			break
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	wantOK(t, at("settings", "set", "request-retention", "1h")...)
+	n.service.With(func(s *webtest.Service) { s.LogTime += uint64(time.Hour.Milliseconds()) })
+	wantOK(t, at("kv", "put", "k", "v")...) // only an entry advances log time
 
 	for _, key := range []string{pushed.RequestID, own} {
 		for _, args := range [][]string{

@@ -17,13 +17,15 @@ type memoryNode struct {
 	t   *testing.T
 	api *web.API
 	url string
+
+	service *webtest.Service
 }
 
 // newMemoryNode starts one. before is called ahead of each request of a command; it may be nil.
 func newMemoryNode(t *testing.T, before func(*memoryNode, *http.Request)) *memoryNode {
 	service := webtest.New()
 	service.With(func(s *webtest.Service) { s.View.Members = nil })
-	n := &memoryNode{t: t, api: webtest.NewAPI(service)}
+	n := &memoryNode{t: t, api: webtest.NewAPI(service), service: service}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if before != nil {
 			before(n, r)

@@ -9,37 +9,45 @@ import (
 	"github.com/drystone-store/drystone/internal/core/statemachine"
 )
 
-// The log fences an idempotency key whose reply has expired like one that never arrived. Only a
-// query tells them apart (statemachine/droppedkeys.go), so a call checks before it reports "fenced".
+// The log treats an idempotency key whose reply has expired like one that never arrived. Only a
+// query tells them apart (statemachine/droppedkeys.go), so a call checks before it reports "absent"
+// or "fenced".
 
-// mayHaveExpired reports whether a write may have been applied before its key was fenced. index is
-// an entry that has found the key fenced.
-func (c *Call) mayHaveExpired(ctx context.Context, id api.RequestID, index uint64) (bool, *Error) {
-	if !statemachine.IsGeneratedKey(id.Key) {
-		return false, nil
+// checkExpiry returns the status of a request for its caller: api.FateForgotten if the log has found
+// it absent or fenced although its write may have been applied, and otherwise status itself. index is
+// the entry as of which the request had that status.
+func (c *Call) checkExpiry(
+	ctx context.Context, id api.RequestID, status api.FateState, index uint64,
+) (api.FateState, *Error) {
+	isUnapplied := status == api.FateAbsent || status == api.FateFenced
+	if !isUnapplied || !statemachine.IsGeneratedKey(id.Key) {
+		return status, nil
 	}
 	o := api.ReadOptions{
-		Kind: api.RequestQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
-	}
-	if index == 0 {
-		o.Consistency = api.Linearizable
+		Kind: api.ExpiryQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
 	}
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), api.EncodeRequestID(nil, id), o)
-	if r.Code != "" {
-		return false, c.UnknownOutcome("The idempotency key is fenced, but the node could not check " +
+	switch {
+	case r.Code == api.CodeLargeReply: // the write has been applied since
+	case r.Code != "" && c.Operation.Read:
+		return status, c.readError(r.Code, o)
+	case r.Code != "":
+		return status, c.UnknownOutcome("The idempotency key is fenced, but the node could not check " +
 			"whether its write was applied earlier.")
+	case statusIn(r.Reply).State == api.FateForgotten:
+		return api.FateForgotten, nil
 	}
-	return statusIn(r.Reply).State != api.FateFenced, nil
+	return status, nil
 }
 
 // confirmFenced returns the error of a write that was refused as fenced. That is refusal, unless an
 // earlier copy of the write may have been applied.
 func (c *Call) confirmFenced(ctx context.Context, refusal *Error) *Error {
-	hasExpired, e := c.mayHaveExpired(ctx, c.identity.RequestID(), c.Result.Index)
+	status, e := c.checkExpiry(ctx, c.identity.RequestID(), api.FateFenced, c.Result.Index)
 	switch {
 	case e != nil:
 		return e
-	case !hasExpired:
+	case status == api.FateFenced:
 		return refusal
 	}
 	e = Errorf(api.CodeReplyForgotten, "The Idempotency-Key %s is fenced, and is older than the "+

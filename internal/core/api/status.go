@@ -223,6 +223,10 @@ const (
 	// ViewQuery asks for ReadResult.View, a frozen copy of the machine. It has no query and no reply.
 	// It must be a stale read, which a node never sends to a peer.
 	ViewQuery
+	// ExpiryQuery is a RequestQuery that replies FateForgotten instead of FateAbsent or FateFenced if
+	// the reply to a generated key may have expired. Replicas can differ in that, so no decision to
+	// propose a write may use it. It must be a stale read.
+	ExpiryQuery
 )
 
 // Ready decodes the reply to a WaitQuery: it reports whether the command can run now.

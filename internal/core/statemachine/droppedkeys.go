@@ -22,8 +22,8 @@ import (
 // clock nor a change of the retention can make an applied write look unapplied. They only make the
 // answer "forgotten" more frequent.
 //
-// The record is not replicated, and only queries read it. A replica that restores a snapshot has to
-// estimate it: see estimateDroppedKeys.
+// The record is not replicated, and only api.ExpiryQuery reads it. A replica that restores a
+// snapshot has to estimate it: see estimateDroppedKeys.
 
 const (
 	birthMarker     = "_born"
@@ -38,8 +38,8 @@ const (
 	maxClockLeadMs = 60_000
 )
 
-// IsGeneratedKey reports whether an idempotency key includes the time of its birth. A query may then
-// report it as forgotten, although a fence or a write has found it fenced.
+// IsGeneratedKey reports whether an idempotency key includes the time of its birth. An ExpiryQuery may
+// then report it as forgotten, although a fence or a write has found it fenced.
 func IsGeneratedKey(key string) bool { return birthOfKey([]byte(key)) > 0 }
 
 // birthOfKey returns the time in a generated key, or 0 for any other key.

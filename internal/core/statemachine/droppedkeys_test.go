@@ -40,6 +40,14 @@ func retention(ms uint64) api.Request {
 
 func mine(key string) api.RequestID { return api.RequestID{Scope: "me", Key: key} }
 
+func wantExpiryFate(t *testing.T, r *replica, id api.RequestID, want api.FateState) {
+	t.Helper()
+	got, err := api.DecodeFate(r.Answer(api.ExpiryQuery, api.EncodeRequestID(nil, id)))
+	if err != nil || got.State != want {
+		t.Errorf("%s is %v, %v; want %v", id.Key, got.State, err, want)
+	}
+}
+
 func TestExpiredKeyIsForgotten(t *testing.T) {
 	const day = 86_400_000
 	for name, key := range generatedKeys {
@@ -49,12 +57,14 @@ func TestExpiredKeyIsForgotten(t *testing.T) {
 				applied, lost := key(1, clock+100), key(2, clock+100)
 				r.do(100, keyed(applied, "x"))
 				r.do(2000, retention(600_000))
-				wantFate(t, r, mine(applied), api.FateForgotten, "")
-				wantFate(t, r, mine(lost), api.FateAbsent, "")
+				wantExpiryFate(t, r, mine(applied), api.FateForgotten)
+				wantExpiryFate(t, r, mine(lost), api.FateAbsent)
+				wantFate(t, r, mine(applied), api.FateAbsent, "")
 				r.do(2001, fenceOf(mine(applied)))
+				wantFate(t, r, mine(applied), api.FateFenced, "")
 				r.do(2001, fenceOf(mine(lost)))
-				wantFate(t, r, mine(applied), api.FateForgotten, "")
-				wantFate(t, r, mine(lost), api.FateFenced, "")
+				wantExpiryFate(t, r, mine(applied), api.FateForgotten)
+				wantExpiryFate(t, r, mine(lost), api.FateFenced)
 			})
 		}
 	}
@@ -68,9 +78,9 @@ func TestExpiredKeyAfterSnapshot(t *testing.T) {
 		r.do(2000, keyed("other", "x"))
 		r.apply(9000)
 		r = r.restored()
-		wantFate(t, r, mine(key(1, logBegan+100)), api.FateForgotten, "")
-		wantFate(t, r, mine(key(2, logBegan+8000)), api.FateAbsent, "")
-		wantFate(t, r, mine("own"), api.FateAbsent, "")
+		wantExpiryFate(t, r, mine(key(1, logBegan+100)), api.FateForgotten)
+		wantExpiryFate(t, r, mine(key(2, logBegan+8000)), api.FateAbsent)
+		wantExpiryFate(t, r, mine("own"), api.FateAbsent)
 	}
 }
 
@@ -99,7 +109,7 @@ func TestExpiredKeyNeverLooksUnapplied(t *testing.T) {
 		}
 		forgotten := 0
 		for _, k := range applied {
-			f, _ := api.DecodeFate(r.Answer(api.RequestQuery, api.EncodeRequestID(nil, mine(k))))
+			f, _ := api.DecodeFate(r.Answer(api.ExpiryQuery, api.EncodeRequestID(nil, mine(k))))
 			if f.State == api.FateForgotten {
 				forgotten++
 			} else if f.State != api.FateApplied {

@@ -30,7 +30,7 @@ func (s *State) AnswerWithin(kind api.QueryKind, query []byte, maxReply uint64) 
 		status.State = api.FatePending
 	}
 	isUnapplied := status.State == api.FateAbsent || status.State == api.FateFenced
-	if isUnapplied && s.mayHaveExpired(keyID{id.Scope, id.Key}) {
+	if kind == api.ExpiryQuery && isUnapplied && s.mayHaveExpired(keyID{id.Scope, id.Key}) {
 		status.State = api.FateForgotten
 	}
 	return s.encodeRequestStatus(status, maxReply)
