@@ -26,11 +26,12 @@ var memberErrors = Table{{
 		"non-voter, retry then. If it makes no progress, check its `drystone status`.",
 }, {
 	Code: "member_exists", Statuses: []int{409}, Outcomes: notApplied,
-	Title:  "Member already exists",
-	Cause:  "A member with a different data directory already has that ID.",
+	Title: "Member already exists",
+	Cause: "A member with a different data directory already has that ID, or the member to replace " +
+		"is itself a replacement, and is not lost.",
 	Effect: NoEffect,
-	Next: "Choose another ID. If that member's data directory is lost, `drystone member replace " +
-		"N` lets a node with a new data directory take its place.",
+	Next: "A further node needs another ID. Only if that member's data directory is lost, stop its " +
+		"node, and run `drystone member replace N`, which lets a new data directory take its place.",
 }, {
 	Code: "member_unreachable", Statuses: []int{409}, Outcomes: notApplied,
 	Title: "Member is unreachable",

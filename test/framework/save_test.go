@@ -177,6 +177,32 @@ func TestEmptyViewOfAnAppFailsTheBackup(t *testing.T) {
 	})
 }
 
+// A Map whose keys were all deleted is the zero state, for which an encoder may write nothing.
+func TestEmptyViewOfAnEmptiedMapIsSaved(t *testing.T) {
+	inBubble(t, func(b *bubble) {
+		type state struct{ keys drystone.Map[int, bool] }
+		app := drystone.New[state]("keys")
+		toggle := drystone.Write(app, "toggle", func(s *state, _ *drystone.Context, k int) (int, error) {
+			if !s.keys.Delete(k) {
+				s.keys.Set(k, true)
+			}
+			return s.keys.Len(), nil
+		})
+		app.Snapshot(func(*state) io.WriterTo { return bytes.NewReader(nil) },
+			func(*state, io.Reader) error { return nil })
+		n, err := app.Start(b.connect(b.options(1, 1)))
+		b.must(err)
+		defer n.Close()
+		for range 2 {
+			keys, err := toggle.Call(b.Context(), n, 7)
+			b.must(err)
+			if err := n.Backup(b.Context(), io.Discard); (err == nil) != (keys == 0) {
+				b.Errorf("with %d keys, Backup returns %v", keys, err)
+			}
+		}
+	})
+}
+
 var errEncoder = errors.New("cannot encode it")
 
 // Fail comes from another goroutine and on a copy of the entry, but within the loop's body.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,9 +34,19 @@ func NewAuthor(peer, dataDir string) Author {
 }
 
 // isSameNode reports whether two authors are one node. A node may come back with another address,
-// or else on another host or with a wrong path.
+// or else on another host or with a wrong path. A loopback address does not identify a machine, so
+// the host or the path must then match too.
 func (a Author) isSameNode(b Author) bool {
-	return a.Peer == b.Peer || a.Host == b.Host && a.Dir == b.Dir
+	isSameHost, isSameDir := a.Host == b.Host, a.Dir == b.Dir
+	if a.Peer != b.Peer {
+		return isSameHost && isSameDir
+	}
+	return isSameHost || isSameDir || !isLoopback(a.Peer)
+}
+
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // Founder describes a node that may be about to form a new cluster.

@@ -55,6 +55,17 @@ func TestFindFormerSelf(t *testing.T) {
 	}
 }
 
+func TestLoopbackAddressIdentifiesNoNode(t *testing.T) {
+	own := Author{Peer: "127.0.0.1:12379", Host: "a", Dir: "/data"}
+	for other, want := range map[Author]bool{
+		{own.Peer, "a", "/typo"}: true, {own.Peer, "b", "/data"}: true, {own.Peer, "b", "/other"}: false,
+	} {
+		if got := own.isSameNode(other); got != want {
+			t.Errorf("%v counts as the same node: %v", other, got)
+		}
+	}
+}
+
 func TestFindFormerSelfNamesTheNewestSubfolder(t *testing.T) {
 	folder, now := t.TempDir(), time.Now()
 	header := func(created time.Time) Header {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unsafe"
+
+	"github.com/drystone-store/drystone/internal/service/exact"
 )
 
 // fieldSearch walks two values of any type side by side, to find a field. Unlike package exact, it
@@ -78,6 +80,9 @@ func (s *fieldSearch) enter(a, b reflect.Value, length int) bool {
 }
 
 func (s *fieldSearch) findInStruct(a, b reflect.Value) (path string, found bool) {
+	if exact.IsEmptyMap(a) && exact.IsEmptyMap(b) {
+		return "", false
+	}
 	for i := range a.NumField() {
 		path, found := s.find(a.Field(i), b.Field(i))
 		if !found {

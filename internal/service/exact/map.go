@@ -3,6 +3,7 @@ package exact
 import (
 	"iter"
 	"reflect"
+	"strings"
 	"unsafe"
 
 	"github.com/drystone-store/drystone/internal/base/persistent/btree"
@@ -29,6 +30,16 @@ func (m *Map[K, V]) Len() int {
 		return 0
 	}
 	return btree.Len(&m.rows.Map)
+}
+
+// IsEmptyMap reports whether v, which may come from an unexported field, is a Map without keys.
+func IsEmptyMap(v reflect.Value) bool {
+	t := v.Type()
+	if t.PkgPath() != reflect.TypeFor[inner]().PkgPath() || !strings.HasPrefix(t.Name(), "Map[") {
+		return false
+	}
+	rows := v.Field(0).UnsafePointer()
+	return reflect.NewAt(t, unsafe.Pointer(&rows)).Interface().(interface{ Len() int }).Len() == 0
 }
 
 // Get returns the value of k, and whether there is one.
