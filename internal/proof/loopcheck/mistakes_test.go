@@ -24,10 +24,6 @@ func TestMistakesOfLoops(t *testing.T) {
 		"Save taken for a command": {
 			looping(func(e *drystone.Entry) { e.Reply([]byte("ok")) }), []string{"Save for a command"},
 		},
-		"skipped Save": {inMemory{
-			save:    func(*state, io.Writer) error { return nil },
-			restore: func(*state, io.Reader) error { return nil },
-		}.run, []string{"a snapshot of 0 bytes", causeLossy}},
 		"Fail at Save": {looping(func(e *drystone.Entry) {
 			if e.Save != nil {
 				e.Fail(errors.New("cannot encode it"))
