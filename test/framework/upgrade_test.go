@@ -282,7 +282,8 @@ func TestUpgradeFixesPanickedUpgrade(t *testing.T) {
 	})
 }
 
-// A single node has no peers to diverge from, whatever a release changes.
+// A single node has no peers to diverge from. If a release changes a write, an operator accepts the
+// replay, and the node goes on.
 func TestUpgradeSingleNode(t *testing.T) {
 	t.Parallel()
 	o := drystone.Options{Dir: t.TempDir(), Flags: []string{"--election=100ms"}}
@@ -295,6 +296,11 @@ func TestUpgradeSingleNode(t *testing.T) {
 		n, err := app.Start(o)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if release == 2 {
+			if err := n.AcceptReplay(within(t, time.Minute)); err != nil {
+				t.Fatal(err)
+			}
 		}
 		for began := time.Now(); time.Since(began) < 100*time.Millisecond; {
 			if err := n.Write(t.Context(), "vote", "anna", nil); err != nil {

@@ -132,10 +132,10 @@ func chargesApp(isFixed func(*drystone.Context) bool) *drystone.App[charges] {
 			s.Counts = map[string]int{}
 		}
 		s.Counts[id]++
-		if isFixed(ctx) && s.Charged == nil {
-			s.Charged = map[string]int{}
-		}
 		if strings.ContainsAny(id[len(id)-1:], "13579") {
+			if isFixed(ctx) && s.Charged == nil {
+				s.Charged = map[string]int{}
+			}
 			s.Charged[id]++
 		}
 		return len(s.Counts), nil
