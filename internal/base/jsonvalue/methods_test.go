@@ -104,6 +104,15 @@ func (e endpoint) MarshalText() ([]byte, error) {
 	return netip.AddrPortFrom(e.Addr, e.Port).MarshalText()
 }
 
+// appendedEndpoint is the reverse: its MarshalText omits the port.
+type appendedEndpoint endpoint
+
+func (e appendedEndpoint) AppendText(b []byte) ([]byte, error) {
+	return netip.AddrPortFrom(e.Addr, e.Port).AppendText(b)
+}
+
+func (e *appendedEndpoint) UnmarshalText(b []byte) error { return (*endpoint)(e).UnmarshalText(b) }
+
 func (e *endpoint) UnmarshalText(b []byte) error {
 	parsed, err := netip.ParseAddrPort(string(b))
 	*e = endpoint{parsed.Addr(), parsed.Port()}
@@ -153,7 +162,8 @@ func (g typeGenerator) leaf() reflect.Value {
 	n := g.IntN(3)
 	if g.withSkipped && g.IntN(2) == 0 {
 		return g.pick(viaToPointer(n), viaJSONPointer(n), viaAppendPointer(n), viaTextPointer(n),
-			promotedPointer{viaToPointer(n)}, endpoint{netip.IPv6Loopback(), 80})
+			promotedPointer{viaToPointer(n)}, endpoint{netip.IPv6Loopback(), 80},
+			appendedEndpoint{netip.IPv6Loopback(), 80})
 	}
 	return g.pick(n, viaTo(n), viaJSON(n), viaAppend(n), viaText(n), viaAll(n), viaBothTexts(n),
 		declinesToText(n), declines(n), prefixed("a"), promoted{viaTo(n)}, json.Number("1.5"),
@@ -164,7 +174,7 @@ func (g typeGenerator) key() reflect.Value {
 	n := g.IntN(3)
 	if g.withSkipped && g.IntN(2) == 0 {
 		return g.pick(viaAppendPointer(n), viaTextPointer(n), prefixed("a"), viaToPointer(n),
-			endpoint{netip.IPv6Loopback(), 80})
+			endpoint{netip.IPv6Loopback(), 80}, appendedEndpoint{netip.IPv6Loopback(), 80})
 	}
 	return g.pick("a", viaTo(n), viaJSON(n), viaAppend(n), viaText(n), viaBothTexts(n),
 		declinesToText(n), netip.IPv6Loopback())
@@ -338,6 +348,7 @@ func TestMethodsAreSearchedWithinInterfaces(t *testing.T) {
 	type row struct {
 		At    time.Time
 		Extra any
+		Cache any `json:"-"`
 	}
 	cycle := []any{nil}
 	cycle[0] = cycle
@@ -345,7 +356,8 @@ func TestMethodsAreSearchedWithinInterfaces(t *testing.T) {
 		value any
 		want  bool
 	}{
-		{nil, false}, {[]row{{}, {Extra: map[string]any{"a": []any{1, time.Time{}}}}}, false},
+		{nil, false}, {row{Cache: cycle}, false},
+		{[]row{{}, {Extra: map[string]any{"a": []any{1, time.Time{}}}}}, false},
 		{[]row{{}, {Extra: map[string]any{"a": viaTextPointer(1)}}}, true}, {cycle, true},
 	} {
 		if got := maySkipMethods(reflect.ValueOf(c.value), 0); got != c.want {

@@ -122,7 +122,10 @@ func contentsOf(t reflect.Type) *typeContents {
 	}
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
-			if f.IsExported() || f.Anonymous {
+			kind := f.Type.Kind()
+			isEmbedded := f.Anonymous && (kind == reflect.Struct || kind == reflect.Pointer)
+			// Another goroutine may be changing a field that JSON ignores.
+			if (f.IsExported() || isEmbedded) && f.Tag.Get("json") != "-" {
 				contents.fields = append(contents.fields, f.Index[0])
 			}
 		}

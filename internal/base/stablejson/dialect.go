@@ -11,8 +11,8 @@ type Dialect int
 
 const (
 	// Current calls the methods that encoding/json of Go 1.27 calls, in this order of preference:
-	// MarshalJSONTo, MarshalJSON, MarshalText and AppendText. Unlike encoding/json, it prefers
-	// MarshalText, because a struct that has its own may also get AppendText from an embedded field.
+	// MarshalJSONTo, MarshalJSON, MarshalText and AppendText. If a struct gets one of the last two
+	// from an embedded field, it calls the other one. encoding/json always prefers AppendText.
 	//
 	// In two places, encoding/json skips the encoding method but calls the decoding method, and so
 	// misreads its own output: for a pointer receiver whose value is not addressable, as in a map,
@@ -138,22 +138,10 @@ func SkippedByStandard(t reflect.Type) (asValue, asKey bool) {
 		standardKeyMethods = 0
 	}
 	asKey = Current.keyMethods(t) != standardKeyMethods
-	if info.pointerMethods&EncodesText == EncodesText && hasEmbeddedField(t) {
+	if info.pointerMethods&EncodesText == EncodesText && len(info.embedded) > 0 {
 		return asValue || !info.pointerMethods.Has(EncodesJSON), true // see Current
 	}
 	return asValue, asKey
-}
-
-func hasEmbeddedField(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct {
-		return false
-	}
-	for f := range t.Fields() {
-		if f.Anonymous {
-			return true
-		}
-	}
-	return false
 }
 
 // IsByte reports whether a slice of t is encoded in base64.

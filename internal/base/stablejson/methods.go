@@ -81,10 +81,31 @@ func callMarshalJSON(m json.Marshaler) ([]byte, error) {
 func callTextMethod(receiver any, methods Methods) (text []byte, name string, err error) {
 	if methods.Has(MarshalText) {
 		text, err = receiver.(encoding.TextMarshaler).MarshalText()
-		return text, "MarshalText", err
+		if err != nil || !methods.Has(AppendText) || !isTextOfEmbeddedField(receiver, text) {
+			return text, "MarshalText", err
+		}
 	}
 	text, err = receiver.(encoding.TextAppender).AppendText(nil)
 	return text, "AppendText", err
+}
+
+// isTextOfEmbeddedField reports whether the MarshalText of an embedded field returns text. That
+// method is then probably the struct's MarshalText too, which reflection cannot show.
+func isTextOfEmbeddedField(receiver any, text []byte) bool {
+	v := reflect.Indirect(reflect.ValueOf(receiver))
+	for _, i := range infoOf(v.Type()).embedded {
+		field := v.Field(i)
+		if !field.CanInterface() || isNilPointer(field) {
+			continue
+		}
+		if marshaler, ok := receiverOf(field, infoOf(field.Type()), 0).(encoding.TextMarshaler); ok {
+			own, err := marshaler.MarshalText()
+			if err == nil && bytes.Equal(own, text) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // OwnKey returns the output of the method that encodes a map key. ok is false if there is none.

@@ -11,7 +11,8 @@ import (
 type typeInfo struct {
 	valueMethods, pointerMethods Methods // the method sets of T and of *T
 
-	fields []field // of a struct
+	fields   []field // of a struct
+	embedded []int   // the indexes of its embedded fields
 	// fieldInfos returns the typeInfo of each field. It is lazy, because a type may refer to itself.
 	fieldInfos func() []*typeInfo
 }
@@ -28,6 +29,11 @@ func infoOf(t reflect.Type) *typeInfo {
 	}
 	if t.Kind() == reflect.Struct {
 		info.fields = fieldsOf(t)
+		for i := range t.NumField() {
+			if t.Field(i).Anonymous {
+				info.embedded = append(info.embedded, i)
+			}
+		}
 		info.fieldInfos = sync.OnceValue(func() (infos []*typeInfo) {
 			for _, f := range info.fields {
 				infos = append(infos, infoOf(t.FieldByIndex(f.index).Type))
