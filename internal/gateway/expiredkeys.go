@@ -26,6 +26,9 @@ func (c *Call) checkExpiry(
 	o := api.ReadOptions{
 		Kind: api.ExpiryQuery, Consistency: api.Stale, MinIndex: index, MaxReply: api.SmallReply,
 	}
+	if c.Options.Consistency == api.Linearizable && c.gateway.hasVersion(api.ExpiryQueriesSince) {
+		o.Consistency = api.Linearizable // a node with a full disk may never apply that index
+	}
 	r := c.gateway.query(c.cancellation(ctx), time.Until(c.deadline), api.EncodeRequestID(nil, id), o)
 	switch {
 	case r.Code == api.CodeLargeReply: // the write has been applied since

@@ -225,7 +225,7 @@ const (
 	ViewQuery
 	// ExpiryQuery is a RequestQuery that replies FateForgotten instead of FateAbsent or FateFenced if
 	// the reply to a generated key may have expired. Replicas can differ in that, so no decision to
-	// propose a write may use it. It must be a stale read.
+	// propose a write may use it. Below ExpiryQueriesSince, it must be a stale read.
 	ExpiryQuery
 )
 
