@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/testkit/poll"
 	"github.com/drystone-store/drystone/internal/testkit/proc"
 )
 
@@ -101,7 +102,12 @@ func TestEvictionAsks(t *testing.T) {
 	c.Node(3).Wipe()
 	c.Node(3).Start()
 	c.Node(3).WaitReady()
+	poll.Eventually(t, "the replacement votes", func() bool { return voters() == 3 })
 	_, errs, status := drystone(t, "--endpoints", all, "member", "replace", "3")
+	if status != cli.ExitFailed || !strings.Contains(errs, "has been replaced already") {
+		t.Errorf("for the replacement, exit status %d: %s", status, errs)
+	}
+	_, errs, status = drystone(t, "--endpoints", all, "member", "replace", "2")
 	if status != cli.ExitOK || !strings.Contains(errs, "though it was up and healthy") {
 		t.Errorf("exit status %d: %s", status, errs)
 	}
