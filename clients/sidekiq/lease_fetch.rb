@@ -60,9 +60,6 @@ class LeaseFetch < Sidekiq::BasicFetch
   # After an expired lease, a job waits for a random, growing time. That separates a job that kills
   # its worker from the jobs that ran beside it.
   JOB_BACKOFF = { backoff_ms: 1000, max_backoff_ms: 600_000 }.freeze
-  # With either header, a node refuses a request whose idempotency key a proxy has removed.
-  REQUIRES_KEY = { "Content-Type" => "application/json; action=Idempotency-Key",
-                   "Drystone-Requires" => "Idempotency-Key" }.freeze
   UNUSED_LEASE = 2**52
   DEV_CLUSTER = "127.0.0.1:12380,127.0.0.1:22380,127.0.0.1:32380"
 
@@ -538,6 +535,10 @@ class LeaseFetch < Sidekiq::BasicFetch
 
   # Sends the requests of all threads to one node, and fails over to the next.
   class Cluster
+    # With either header, a node refuses a request whose idempotency key a proxy has removed.
+    REQUIRES_KEY = { "Content-Type" => "application/json; action=Idempotency-Key",
+                     "Drystone-Requires" => "Idempotency-Key" }.freeze
+
     def self.from_env
       endpoints, token, ca_file = %w[ENDPOINTS TOKEN CA].map do |name|
         value = ENV.fetch("DRYSTONE_#{name}", "").strip
