@@ -78,7 +78,8 @@ func TestFork(t *testing.T) {
 	}
 
 	// The requests after the moment of a fork have not happened in it.
-	p.run("memory = drystone.player.at")
+	p.wait("the cluster's last push", `drystone.scene.leader?.state.stack?.name === "other" &&
+		(memory = drystone.player.at)`)
 	p.send("POST", "v1/stacks/orders/push", "f")
 	p.send("POST", "v1/stacks/orders/push", "g")
 	p.wait("later pushes", `drystone.scene.leader?.state.stack?.top[0] === "g"`)
