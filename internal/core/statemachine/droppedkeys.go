@@ -38,8 +38,8 @@ const (
 	maxClockLeadMs = 60_000
 )
 
-// IsGeneratedKey reports whether an idempotency key includes the time of its birth. An ExpiryQuery may
-// then report it as forgotten, although a fence or a write has found it fenced.
+// IsGeneratedKey reports whether an idempotency key includes the time of its birth. An ExpiryQuery
+// may then report it as forgotten, although a fence or a write has found it fenced.
 func IsGeneratedKey(key string) bool { return birthOfKey([]byte(key)) > 0 }
 
 // birthOfKey returns the time in a generated key, or 0 for any other key.
