@@ -295,6 +295,15 @@ func (s *lowercased) UnmarshalText(b []byte) error {
 	return nil
 }
 
+// These types have their own AppendText, and the MarshalText of an unexported or a nil field.
+type (
+	wrappedText    struct{ viaText }
+	wrappedNilText struct{ *netip.Addr }
+)
+
+func (wrappedText) AppendText(b []byte) ([]byte, error)    { return append(b, "own"...), nil }
+func (wrappedNilText) AppendText(b []byte) ([]byte, error) { return append(b, "own"...), nil }
+
 func TestMethodsInSpecialCases(t *testing.T) {
 	type omitted struct {
 		N viaToPointer `json:",omitzero"`
@@ -313,6 +322,8 @@ func TestMethodsInSpecialCases(t *testing.T) {
 		{stablejson.Current, map[prefixed]int{"\xff": 1}, `not valid UTF-8`},
 		{stablejson.Input, onlyAppend(1), `1`},
 		{stablejson.Input, map[string][]onlyJSON{"a": {1}}, `{"a":[1]}`},
+		{stablejson.Current, wrappedText{viaText(1)}, `"own"`},
+		{stablejson.Current, wrappedNilText{}, `"own"`},
 		{stablejson.Current, endpoint{netip.IPv6Loopback(), 80}, `"[::1]:80"`},
 		{stablejson.Go126, []any{viaTo(1), viaAppend(1), viaJSONPointer(1)}, `[1,1,1]`},
 		{stablejson.Go126, map[prefixed][]viaAppend{"a": {1}}, `{"a":"AQ=="}`},
@@ -350,13 +361,17 @@ func TestMethodsAreSearchedWithinInterfaces(t *testing.T) {
 		Extra any
 		Cache any `json:"-"`
 	}
+	type shadowing struct {
+		row
+		Extra any
+	}
 	cycle := []any{nil}
 	cycle[0] = cycle
 	for i, c := range []struct {
 		value any
 		want  bool
 	}{
-		{nil, false}, {row{Cache: cycle}, false},
+		{nil, false}, {row{Cache: cycle}, false}, {shadowing{row: row{Extra: cycle}}, false},
 		{[]row{{}, {Extra: map[string]any{"a": []any{1, time.Time{}}}}}, false},
 		{[]row{{}, {Extra: map[string]any{"a": viaTextPointer(1)}}}, true}, {cycle, true},
 	} {

@@ -81,8 +81,9 @@ func maySkipMethods(v reflect.Value, depth int) bool {
 	case reflect.Pointer, reflect.Interface:
 		return maySkipMethods(v.Elem(), depth+1)
 	case reflect.Struct:
-		for _, i := range contents.fields {
-			if maySkipMethods(v.Field(i), depth+1) {
+		for _, index := range contents.fields {
+			field, err := v.FieldByIndexErr(index) // it fails at a nil embedded pointer
+			if err == nil && maySkipMethods(field, depth+1) {
 				return true
 			}
 		}
@@ -100,7 +101,7 @@ func maySkipMethods(v reflect.Value, depth int) bool {
 type typeContents struct {
 	hasSkippedMethod bool
 	hasInterface     bool
-	fields           []int // of a struct, the indexes of the fields that JSON may encode
+	fields           [][]int // of a struct, the indexes of the fields that JSON encodes
 }
 
 var contentsByType sync.Map // caches contentsOf
@@ -121,14 +122,7 @@ func contentsOf(t reflect.Type) *typeContents {
 		}
 	}
 	if t.Kind() == reflect.Struct {
-		for f := range t.Fields() {
-			kind := f.Type.Kind()
-			isEmbedded := f.Anonymous && (kind == reflect.Struct || kind == reflect.Pointer)
-			// Another goroutine may be changing a field that JSON ignores.
-			if (f.IsExported() || isEmbedded) && f.Tag.Get("json") != "-" {
-				contents.fields = append(contents.fields, f.Index[0])
-			}
-		}
+		contents.fields = stablejson.FieldIndexes(t) // another goroutine may be changing the others
 	}
 	contentsByType.Store(t, contents)
 	return contents

@@ -79,33 +79,51 @@ func callMarshalJSON(m json.Marshaler) ([]byte, error) {
 
 // callTextMethod calls the preferred one of AppendText and MarshalText, and also returns its name.
 func callTextMethod(receiver any, methods Methods) (text []byte, name string, err error) {
-	if methods.Has(MarshalText) {
+	if methods.Has(MarshalText) && !(methods.Has(AppendText) && hasPromotedMarshalText(receiver)) {
 		text, err = receiver.(encoding.TextMarshaler).MarshalText()
-		if err != nil || !methods.Has(AppendText) || !isTextOfEmbeddedField(receiver, text) {
-			return text, "MarshalText", err
-		}
+		return text, "MarshalText", err
 	}
 	text, err = receiver.(encoding.TextAppender).AppendText(nil)
 	return text, "AppendText", err
 }
 
-// isTextOfEmbeddedField reports whether the MarshalText of an embedded field returns text. That
-// method is then probably the struct's MarshalText too, which reflection cannot show.
-func isTextOfEmbeddedField(receiver any, text []byte) bool {
+// hasPromotedMarshalText reports whether a struct's MarshalText behaves like that of an embedded
+// field, and so probably is that method. Reflection does not show where a method is declared.
+func hasPromotedMarshalText(receiver any) bool {
 	v := reflect.Indirect(reflect.ValueOf(receiver))
-	for _, i := range infoOf(v.Type()).embedded {
-		field := v.Field(i)
-		if !field.CanInterface() || isNilPointer(field) {
-			continue
+	embedded := infoOf(v.Type()).embedded
+	if len(embedded) == 0 {
+		return false
+	}
+	addressable := reflect.New(v.Type()).Elem()
+	addressable.Set(v)
+	for _, i := range embedded {
+		field := addressable.Field(i)
+		field = reflect.NewAt(field.Type(), field.Addr().UnsafePointer()) // it may be unexported
+		if kind := field.Elem().Kind(); kind == reflect.Pointer || kind == reflect.Interface {
+			field = field.Elem()
 		}
-		if marshaler, ok := receiverOf(field, infoOf(field.Type()), 0).(encoding.TextMarshaler); ok {
-			own, err := marshaler.MarshalText()
-			if err == nil && bytes.Equal(own, text) {
-				return true
-			}
+		hasMethod := field.Type().Implements(methodInterfaces[MarshalText])
+		if hasMethod && tryMarshalText(field.Interface()) == tryMarshalText(receiver) {
+			return true
 		}
 	}
 	return false
+}
+
+// textOutcome is the result of a MarshalText. It is zero after an error or a panic.
+type textOutcome struct {
+	text string
+	ok   bool
+}
+
+func tryMarshalText(receiver any) (outcome textOutcome) {
+	defer func() { _ = recover() }() // an embedded pointer may be nil
+	text, err := receiver.(encoding.TextMarshaler).MarshalText()
+	if err != nil {
+		return textOutcome{}
+	}
+	return textOutcome{string(text), true}
 }
 
 // OwnKey returns the output of the method that encodes a map key. ok is false if there is none.

@@ -45,6 +45,15 @@ func infoOf(t reflect.Type) *typeInfo {
 	return info
 }
 
+// FieldIndexes returns the indexes of the fields that JSON encodes in the struct type t, for
+// reflect.Value.FieldByIndex. The caller must not change them.
+func FieldIndexes(t reflect.Type) (indexes [][]int) {
+	for _, f := range infoOf(t).fields {
+		indexes = append(indexes, f.index)
+	}
+	return indexes
+}
+
 // Since Go 1.27, json.RawMessage is an alias of jsontext.Value. A type argument has the long form.
 var rawMessageNames = strings.NewReplacer(
 	"encoding/json/jsontext.Value", "encoding/json.RawMessage",
