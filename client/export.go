@@ -21,9 +21,13 @@ type ExportOptions struct {
 	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
 	// not start them again.
 	AbsoluteTimes bool
-	// Details adds the errors of items, the time and deliveries of dead letters, pauses, and the
-	// counts of streams without consumer groups. It also adds the names of unique jobs, the kept
-	// names, and the limits of stacks.
+	// OmitDetails leaves out the pauses, limits and kept names of stacks, the errors and unique names
+	// of jobs, and the counts of streams without consumer groups. Set it only for a release that
+	// cannot import them.
+	OmitDetails bool
+	// Details has no effect.
+	//
+	// Deprecated: An export has the details unless OmitDetails is set.
 	Details bool
 }
 
@@ -41,9 +45,7 @@ func (o *ExportOptions) query() url.Values {
 	if o.AbsoluteTimes {
 		q.Set("absolute_times", "true")
 	}
-	if o.Details {
-		q.Set("details", "true")
-	}
+	q.Set("details", strconv.FormatBool(!o.OmitDetails)) // the default of release 0.15 is false
 	return q
 }
 

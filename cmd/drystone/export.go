@@ -100,7 +100,10 @@ func withExport(
 				if !hasDetails {
 					w = omitted.watch(w, filter)
 				}
-				meta, err := cl.Export(ctx, w, client.ExportOptions(filter))
+				meta, err := cl.Export(ctx, w, client.ExportOptions{
+					Prefix: filter.Prefix, Name: filter.Name, Type: filter.Type, Database: filter.Database,
+					AbsoluteTimes: filter.AbsoluteTimes, OmitDetails: !filter.Details,
+				})
 				omitted.inStacks.UniqueNames = int(meta.UniqueNames)
 				omitted.inStacks.Limits = int(meta.LimitedStacks)
 				omitted.areCountsLost = meta.Term == 0 && meta.Op == 0

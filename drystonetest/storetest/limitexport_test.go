@@ -3,7 +3,6 @@ package storetest
 import (
 	"encoding/json"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -44,8 +43,12 @@ func TestLimitInExportAndImport(t *testing.T) {
 		}
 	}
 	for prefix, want := range map[string]uint64{"": 3, "a/": 2, "c": 0} {
-		for _, details := range []bool{false, true} {
-			meta, err := c.Export(ctx, io.Discard, client.ExportOptions{Prefix: prefix, Details: details})
+		for _, omits := range []bool{false, true} {
+			var text strings.Builder
+			meta, err := c.Export(ctx, &text, client.ExportOptions{Prefix: prefix, OmitDetails: omits})
+			if hasLimit := strings.Contains(text.String(), `"limit"`); hasLimit != (want > 0 && !omits) {
+				t.Errorf("%q with OmitDetails %t is exported as %s", prefix, omits, &text)
+			}
 			if err != nil || meta.LimitedStacks != want {
 				t.Errorf("%q has %d limited stacks, want %d (%v)", prefix, meta.LimitedStacks, want, err)
 			}

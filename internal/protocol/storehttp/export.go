@@ -68,7 +68,8 @@ func (c *exportContent) WriteTo(to io.Writer) (int64, error) {
 
 func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
 	p, _ := x.Parameters("prefix", "name", "type", "db", "absolute_times", "details")
-	f.AbsoluteTimes, f.Details = p.Bool("absolute_times", false), p.Bool("details", false)
+	f.AbsoluteTimes = p.Bool("absolute_times", false)
+	f.Details = p.Bool("details", true)
 	if f.Name = p.Text("name"); p.Has("name") && f.Name == "" {
 		p.Failf("The parameter name is empty.")
 	}

@@ -48,3 +48,15 @@ func TestExportHasLeadersTime(t *testing.T) {
 		t.Errorf("9 s after a TTL of 60 s was set, the export is %d %s", a.Status, a.Body)
 	}
 }
+
+func TestExportHasDetailsByDefault(t *testing.T) {
+	f := apitest.Start(t)
+	f.Call("POST", "/v1/txn", []byte(`{"then":[{"do":"push","stack":"q","value":"v","unique":"u",`+
+		`"keep_ms":60000},{"do":"pause","stack":"q"}]}`), "Content-Type", "application/json")
+	for query, want := range map[string]bool{"": true, "details=true": true, "details=false": false} {
+		body := f.Call("GET", "/v1/export?"+query, nil).Body
+		if strings.Contains(body, `"paused":true`) != want || strings.Contains(body, `"kept"`) != want {
+			t.Errorf("%q: %s", query, body)
+		}
+	}
+}

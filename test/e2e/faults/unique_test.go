@@ -103,7 +103,7 @@ func TestUniqueJobsUnderFaults(t *testing.T) {
 		l.duplicates, len(l.ran))
 
 	var export bytes.Buffer
-	if _, err := c.Export(t.Context(), &export, client.ExportOptions{Details: true}); err != nil {
+	if _, err := c.Export(t.Context(), &export, client.ExportOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	cluster = e2e.StartUpgraded(t, proc.Options{Nodes: 1})

@@ -85,7 +85,7 @@ func exportRoundTrip(t *testing.T, seed uint64) {
 		poll.Eventually(t, "random writes", func() bool { return writes.Load() >= 100*(step+1) })
 	}
 	var export strings.Builder
-	options := client.ExportOptions{Details: true}
+	options := client.ExportOptions{}
 	at, err := newDataUser(t, follower).Export(t.Context(), &export, options)
 	if err != nil {
 		t.Fatal(err)

@@ -279,7 +279,7 @@ func drainRounds(t *testing.T, n *proc.Node, stack string) (rounds []string) {
 // exportJobs returns the jobs and dead letters of a stack in a plain export, the parked jobs last.
 func exportJobs(t *testing.T, n *proc.Node, stack string) (jobs []exportedJob) {
 	status, body, _ := e2e.Retry(t, func() (int, string, http.Header) {
-		return e2e.Get(n.URL() + "/v1/export?prefix=" + url.QueryEscape(stack))
+		return e2e.Get(n.URL() + "/v1/export?details=false&prefix=" + url.QueryEscape(stack))
 	})
 	if status != http.StatusOK {
 		t.Fatalf("the export of %q: %d %s", stack, status, body)
