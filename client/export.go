@@ -18,6 +18,9 @@ type ExportOptions struct {
 	Type     string // key, stack, decision, hash, set, zset or stream
 	Database *int   // the Redis database, from 0 to 15
 
+	// OnlyWaiting leaves out the reserved, delayed and parked jobs of each stack. The remaining items
+	// are the values that Items lists. A node of release 0.15 refuses this option.
+	OnlyWaiting bool
 	// AbsoluteTimes adds the wall-clock time at which each TTL and delay ends, so that Import does
 	// not start them again.
 	AbsoluteTimes bool
@@ -41,6 +44,9 @@ func (o *ExportOptions) query() url.Values {
 	}
 	if o.Database != nil {
 		q.Set("db", strconv.Itoa(*o.Database))
+	}
+	if o.OnlyWaiting {
+		q.Set("only_waiting", "true")
 	}
 	if o.AbsoluteTimes {
 		q.Set("absolute_times", "true")

@@ -91,7 +91,8 @@ type ListedItems struct {
 }
 
 // Items returns up to limit items from the top of a stack, after skipping offset items. A limit of
-// 0 selects the node's default.
+// 0 selects the node's default. A push or a pop shifts the offsets, so use Export with
+// ExportOptions.OnlyWaiting to read more than one page of a stack that may change.
 func (c *Client) Items(ctx context.Context, stack string, offset, limit uint64, o ReadOptions) (
 	ListedItems, error,
 ) {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -19,21 +21,18 @@ func newStackItems(g *cli.Globals) *cobra.Command {
 		Short: "Print the values of a stack's items without removing them",
 		Long: `Print a stack's values from top to bottom without removing them.
 
-A long stack is read in pages. If it changes between pages, a note on standard
-error warns that items may be missing or duplicated.`,
+The values show one moment, even if the stack changes meanwhile. A long listing
+is first copied to TMPDIR.`,
 		Example: `  drystone stack items jobs --limit 10
   drystone stack items jobs -0 | drystone push copy -0 --bottom`,
 		Args: cli.ExactArgs("STACK"),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.stack = args[0]
+			r.needsSize = g.JSON
 			return g.Call(c, func(ctx context.Context, cl *client.Client) error {
-				shown, err := r.read(ctx, cl, func(p client.ListedItems) error {
+				return r.list(ctx, cl, func(p client.ListedItems) error {
 					return printItems(c, g, p, end.byte())
 				})
-				if err == nil && r.changed(ctx, cl, shown) {
-					c.PrintErrln("note: the stack changed while it was read; values may be missing or duplicated")
-				}
-				return err
 			})
 		},
 	}
@@ -48,6 +47,48 @@ error warns that items may be missing or duplicated.`,
 type itemRange struct {
 	stack         string
 	offset, limit uint64 // limit 0 means no limit
+	needsSize     bool   // each page must have the size of the whole stack
+}
+
+// list passes the values that the range has at one moment to visit, in pages. A push or a pop
+// between two requests would shift the offsets, so a range that exceeds one reply is read from an
+// export.
+func (r itemRange) list(
+	ctx context.Context, cl *client.Client, visit func(client.ListedItems) error,
+) error {
+	limit := min(cmp.Or(r.limit, itemsPage), itemsPage)
+	page, err := cl.Items(ctx, r.stack, r.offset, limit, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	count := uint64(len(page.Values))
+	if count == r.limit && count > 0 || r.offset+count >= page.Size {
+		return visit(page)
+	}
+	snapshot := newItemSnapshot(r)
+	defer snapshot.close()
+	err = snapshot.load(ctx, cl)
+	if errors.Is(err, &client.Error{Code: "bad_parameter"}) {
+		return r.listByOffsets(ctx, cl, visit)
+	}
+	if err != nil {
+		return err
+	}
+	return snapshot.eachPage(visit)
+}
+
+// listByOffsets is like list, for a node of release 0.15, which cannot export only the waiting
+// items. It returns an error if the stack has changed between two pages.
+func (r itemRange) listByOffsets(
+	ctx context.Context, cl *client.Client, visit func(client.ListedItems) error,
+) error {
+	shown, err := r.read(ctx, cl, visit)
+	if err != nil || !r.changed(ctx, cl, shown) {
+		return err
+	}
+	return cli.Errorf("the stack changed while it was read, so values may be missing or duplicated").
+		WithNext("Discard the output. Upgrade the nodes, or stop the stack's producers and workers, " +
+			"and list it again.")
 }
 
 // itemPass summarizes one pass over the pages of a range.

@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -48,27 +49,84 @@ func (n *memoryNode) txn(steps string) {
 	}
 }
 
-// stack items prints its note if the stack changed between two pages, and only then.
-func TestItemsNote(t *testing.T) {
+// newLongStack pushes the numbers below count onto the stack s, with 0 at the top.
+func (n *memoryNode) newLongStack(count int) {
+	n.txn(`{"do":"push","stack":"s","end":"bottom","values":[` + numbered(`"%d"`, ",", count) + `]}`)
+}
+
+const (
+	popStep  = `{"do":"pop","stack":"s"}`
+	pushStep = `{"do":"push","stack":"s","value":"x","end":"bottom"}`
+)
+
+func TestItemsOfABusyStack(t *testing.T) {
 	t.Parallel()
-	values := make([]string, itemsPage+10)
-	for i := range values {
-		values[i] = strconv.Quote(strconv.Itoa(i))
+	const count = 2*itemsPage + 10
+	n := newMemoryNode(t, func(n *memoryNode, _ *http.Request) { n.txn(popStep + "," + pushStep) })
+	n.newLongStack(count)
+	out, errs, status := drystone(t, "--endpoints", n.url, "stack", "items", "s")
+	values := strings.Fields(out)
+	if status != 0 || errs != "" || len(values) != count {
+		t.Fatalf("exit status %d, %d values, %q", status, len(values), errs)
 	}
-	const pop, push = `{"do":"pop","stack":"s"}`, `{"do":"push","stack":"s","value":"x","end":"bottom"}`
-	for steps, noted := range map[string]bool{
-		pop: true, pop + "," + push: true, `{"do":"put","key":"other","value":"x"}`: false,
+	popped := strings.Count(out, "x")
+	want := strings.Fields(numbered("%d", " ", count) + strings.Repeat(" x", popped))[popped:]
+	if !slices.Equal(values, want) {
+		t.Errorf("the values are not those of the stack after %d pops", popped)
+	}
+}
+
+// A long listing has the same values as a short one: only those that wait, byte for byte.
+func TestItemsOfALongRange(t *testing.T) {
+	t.Parallel()
+	const count = 2*itemsPage + 10
+	n := newMemoryNode(t, nil)
+	n.newLongStack(count)
+	n.txn(`{"do":"push","stack":"s","value":"reserved","end":"bottom"},` +
+		`{"do":"reserve","stacks":["s"]},` +
+		`{"do":"push","stack":"s","value":"delayed","delay_ms":3600000},` +
+		`{"do":"push","stack":"s","value":"/w==","encoding":"base64","end":"bottom"}`)
+	all := append(strings.Fields(numbered("%d", " ", count)), "\xff")
+	list := func(flags string) string {
+		args := strings.Fields("--endpoints " + n.url + " stack items s " + flags)
+		out, errs, status := drystone(t, args...)
+		if status != 0 {
+			t.Errorf("%q: exit status %d, %q", flags, status, errs)
+		}
+		return out
+	}
+	for flags, want := range map[string][]string{
+		"": all, "--offset 7": all[7:], "--offset 7 --limit 1001": all[7:1008], "--limit 9000": all,
+		"--offset 7 --limit 18446744073709551615": all[7:], "--offset 9000": nil,
+	} {
+		if got := strings.Fields(list(flags)); !slices.Equal(got, want) {
+			t.Errorf("%q: %d values, want %d in order", flags, len(got), len(want))
+		}
+	}
+	if out := list("--json --limit 1001"); strings.Count(out, `"size":2011,"index":`) != 2 {
+		t.Errorf("the pages end with %q", out[max(0, len(out)-100):])
+	}
+}
+
+// With a node of release 0.15, stack items fails if the stack changed between two pages, and only
+// then.
+func TestItemsByOffsets(t *testing.T) {
+	t.Parallel()
+	const count = itemsPage + 10
+	for steps, want := range map[string]int{
+		popStep: 1, popStep + "," + pushStep: 1, `{"do":"put","key":"other","value":"x"}`: 0,
 	} {
 		var once sync.Once
 		n := newMemoryNode(t, func(n *memoryNode, r *http.Request) {
+			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "only_waiting", "unknown", 1)
 			if r.URL.Query().Get("offset") == strconv.Itoa(itemsPage) {
 				once.Do(func() { n.txn(steps) })
 			}
 		})
-		n.txn(`{"do":"push","stack":"s","values":[` + strings.Join(values, ",") + `]}`)
+		n.newLongStack(count)
 		out, errs, status := drystone(t, "--endpoints", n.url, "stack", "items", "s")
-		if status != 0 || strings.Contains(errs, "note: the stack changed") != noted ||
-			!noted && strings.Count(out, "\n") != len(values) {
+		if status != want || strings.Contains(errs, "the stack changed") != (want != 0) ||
+			want == 0 && strings.Count(out, "\n") != count {
 			t.Errorf("%s between the pages: exit status %d, %q", steps, status, errs)
 		}
 	}

@@ -67,9 +67,10 @@ func (c *exportContent) WriteTo(to io.Writer) (int64, error) {
 }
 
 func readExportFilter(x *web.Exchange) (f export.Filter, ok bool) {
-	p, _ := x.Parameters("prefix", "name", "type", "db", "absolute_times", "details")
+	p, _ := x.Parameters("prefix", "name", "type", "db", "absolute_times", "details", "only_waiting")
 	f.AbsoluteTimes = p.Bool("absolute_times", false)
 	f.Details = p.Bool("details", true)
+	f.OnlyWaiting = p.Bool("only_waiting", false)
 	if f.Name = p.Text("name"); p.Has("name") && f.Name == "" {
 		p.Failf("The parameter name is empty.")
 	}
