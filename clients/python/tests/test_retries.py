@@ -160,6 +160,22 @@ class ConnectionTest(TestCase):
         self.assertEqual(first, failed)
         self.assertNotEqual(failed, retry)
 
+    def test_connection_outlasts_the_refusals_of_a_node(self):
+        self.node.defaults["describe"] = problem(404, "no_such_job")
+        self.node.defaults["txn"] = 200, {"succeeded": True, "results": []}
+        self.queue.enqueue_when(["invoice"], 1, unique="order", keep=timedelta(days=1))
+        self.node.script("push", problem(409, "wrong_type"))
+        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 2)
+        self.queue.enqueue(3)
+        self.assertEqual(len(self.node.requests), 5)
+        self.assertEqual(len({request.port for request in self.node.requests}), 1)
+
+    def test_connection_ends_with_the_refusal_of_a_proxy(self):
+        self.node.script("push", (404, b"no route"))
+        self.assertRaises(drystone.RefusedError, self.queue.enqueue, 1)
+        self.queue.enqueue(2)
+        self.assertEqual(len({request.port for request in self.node.requests}), 2)
+
     def test_interrupted_call_leaves_its_reply_to_no_other_call(self):
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.getsignal(signal.SIGUSR1))
         signal.signal(signal.SIGUSR1, lambda *_: throw(KeyboardInterrupt()))

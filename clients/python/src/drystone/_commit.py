@@ -6,12 +6,13 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from ._cluster import Reply, Request, RequestError, log
+from ._cluster import Reply, Request, RequestError
 from ._fanin import FanIn, Step, head_key, is_release_duplicate
 from ._history import format_record
 from ._interrupt import sleep
 from ._keys import get_request, put_step
 from ._lease import LEASE_ENDED_CODES, Lease
+from ._log import log
 from ._steps import NO_STEPS, Arrival, Steps
 
 # With these statuses the cluster objects to a step. Any other refusal concerns the whole worker.

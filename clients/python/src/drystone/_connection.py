@@ -136,8 +136,10 @@ class Pool:
                 attempt.was_bare = response.getheader("Drystone-Bare-Request") == "true"
                 attempt.expires_in_ms = read_expiry(response)
                 content = response.read()
-            # After an error, a load balancer should get the chance to choose another node.
-            is_reusable = is_sent and response.status == 200 and not response.will_close
+            # After a failure, a load balancer should get the chance to choose another node. A
+            # refusal such as no_such_key is no failure of the node.
+            has_failed = is_transient_status(response.status)
+            is_reusable = is_sent and not has_failed and not response.will_close
             return response.status, content
         finally:
             idle = self.idle[endpoint]
@@ -244,6 +246,10 @@ class Pool:
         if not self.settings.token:
             return Packet(head.encode() + rest)
         return Packet(f"{head}Authorization: Bearer {self.settings.token}\r\n".encode() + rest)
+
+
+def is_transient_status(status: int) -> bool:
+    return status in (408, 429) or status >= 500
 
 
 def is_loopback(host: str) -> bool:

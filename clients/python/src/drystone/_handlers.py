@@ -15,8 +15,8 @@ import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any
 
-from ._cluster import log
 from ._errors import GiveUp, RetryAfter
+from ._log import log
 from ._loops import EventLoops
 
 CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.

@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from ._cluster import log
+from ._log import log
 
 CLOSE_SECONDS = 3.0  # Async generators have this long to end before a close.
 IDLE_SECONDS = 0.05  # A loop that has not run for this long catches up before the next job.

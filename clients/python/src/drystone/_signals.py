@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from types import FrameType
 
-from ._cluster import log
+from ._log import log
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 DUPLICATE_SECONDS = 0.03  # A signal within this time of the first one belongs to the same stop.

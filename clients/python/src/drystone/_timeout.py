@@ -9,10 +9,10 @@ import time
 from collections.abc import Callable, Iterator
 from types import FrameType
 
-from ._cluster import log
 from ._commit import Commit
 from ._errors import RefusedError
 from ._handlers import Runner
+from ._log import log
 from ._signals import interruptible, is_under_gevent, ticking
 
 BLOCKED_LOOP_SECONDS = 1.0  # A loop that is blocked this long gets an exception, like a function.

@@ -2,6 +2,7 @@
 
 import contextlib
 import inspect
+import logging
 import os
 import socket
 import traceback
@@ -19,6 +20,7 @@ from django.utils.json import normalize_json
 
 import drystone
 from drystone._delivery import unwrap
+from drystone._log import escape_record
 
 from . import _connections
 from ._backend import Backend
@@ -26,6 +28,9 @@ from ._jobs import check_job, find_task, new_result, read_time
 from ._threads import TaskThreads, loop_threads
 
 RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+
+# Django logs a failed task's traceback too, when it receives task_finished.
+logging.getLogger("django.tasks").addFilter(escape_record)
 
 
 def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job) -> object:
