@@ -3,6 +3,7 @@ import { Cluster } from "./cluster.ts";
 import { describeThrown } from "./errors.ts";
 import type { Job } from "./job.ts";
 import { type Lock, type LockOptions, runLocked } from "./lock.ts";
+import { formatLogEntry } from "./messages.ts";
 import { type ConnectionOptions, readSettings } from "./settings.ts";
 import { BackgroundThread } from "./thread.ts";
 import type { Wrap } from "./work.ts";
@@ -99,14 +100,8 @@ async function notify(listener: ErrorListener, error: Error, job: Job | undefine
   }
 }
 
-/** An error may quote a job's data, so control characters are escaped, and further lines indented. */
 function printError(error: Error): void {
-  const frames = describeFrames(error.cause);
-  const text = (error.message + frames).replace(/\p{Cc}/gu, (character) => {
-    const code = character.charCodeAt(0).toString(16).padStart(4, "0");
-    return character === "\n" ? "\n\t" : `\\u${code}`;
-  });
-  console.error("%s", `drystone: ${text}`);
+  console.error("%s", formatLogEntry(error.message + describeFrames(error.cause)));
 }
 
 /** Returns the lines of a thrown error's stack trace, each after a newline. */

@@ -101,3 +101,12 @@ export function describeJob(stack: string, id: number, unique: string | undefine
   const name = unique === undefined ? "" : ` named ${JSON.stringify(unique)}`;
   return `job ${id} of stack ${JSON.stringify(stack)}${name}`;
 }
+
+/** A text may quote a job's data, so control characters are escaped, and further lines indented. */
+export function formatLogEntry(text: string): string {
+  const escaped = text.replace(/\p{Cc}/gu, (character) => {
+    const code = character.charCodeAt(0).toString(16).padStart(4, "0");
+    return character === "\n" ? "\n\t" : `\\u${code}`;
+  });
+  return `drystone: ${escaped}`;
+}

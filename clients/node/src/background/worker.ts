@@ -12,7 +12,7 @@ import { writeSync } from "node:fs";
 
 import { Board, now } from "../board.ts";
 import { type Cluster, Failures } from "../cluster.ts";
-import type { Delivery, Item, Result, WorkSpec } from "../messages.ts";
+import { type Delivery, formatLogEntry, type Item, type Result, type WorkSpec } from "../messages.ts";
 import { inParallel, Wakeup } from "./batches.ts";
 import { type Ending, planTransactions } from "./commit.ts";
 import { type Held, Leases } from "./leases.ts";
@@ -43,7 +43,8 @@ interface Seated {
 /** Ends the process because of a job, even if its log is closed or full. */
 function killProcess(job: string): void {
   try {
-    writeSync(2, `drystone: ${job} still runs after killAfterMs, so the process is killed\n`);
+    const entry = formatLogEntry(`${job} still runs after killAfterMs, so the process is killed`);
+    writeSync(2, `${entry}\n`);
   } finally {
     process.kill(process.pid, "SIGKILL");
   }
