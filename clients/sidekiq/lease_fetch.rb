@@ -762,6 +762,7 @@ class LeaseFetch
   # A job in one of Sidekiq's sorted sets, with the score that it had when it was read.
   class Entry
     CLAIM_SECONDS = 30 # the TTL of a lock, and the most by which a claim postpones a job
+    MAX_KEY_BYTES = 512
 
     # Gives the first due job that is not locked a later score, and returns it.
     CLAIM = <<~LUA
@@ -823,8 +824,11 @@ class LeaseFetch
 
     # @return [Hash, nil] the job, or nil if Sidekiq's client can never push it
     def parse
-      Sidekiq.load_json(text).tap { Sidekiq::Client.new.validate(_1) }
-    rescue JSON::ParserError, ArgumentError, EncodingError
+      job = Sidekiq.load_json(text)
+      normalized = Sidekiq::Client.new.normalize_item(job.dup)
+      Sidekiq.dump_json(normalized) # A parser accepts more, such as text that is not UTF-8.
+      job if "queue:#{normalized['queue']}".bytesize <= MAX_KEY_BYTES
+    rescue StandardError # These calls send no request, so no error of theirs is transient.
       nil
     end
 
@@ -917,7 +921,8 @@ class LeaseFetch
       end
       return unless @failure
 
-      raise TransientError, "a due job will be retried: #{@failure.message}", cause: @failure
+      raise TransientError, escape("a due job will be retried: #{@failure.message}"),
+            cause: @failure
     end
 
     private
@@ -938,9 +943,12 @@ class LeaseFetch
       job ? entry.move(Hiding.hide(entry) { Client.new.commands_for(job) }) : bury(entry)
     rescue Exception => e # rubocop:disable Lint/RescueException
       @failure ||= e
-      Sidekiq.logger.warn("cannot enqueue job #{job&.[]('jid')} of #{entry.set}, " \
-                          "so it will be retried: #{e.class}: #{e.message}")
+      Sidekiq.logger.warn("cannot enqueue job #{escape(job&.[]('jid'))} of #{entry.set}, " \
+                          "so it will be retried: #{e.class}: #{escape(e.message)}")
     end
+
+    # An error may quote a job's data, which must stay text in a log.
+    def escape(text) = text.to_s.scrub.gsub(/[[:cntrl:]]/) { _1.dump[1...-1] }
 
     def bury(entry)
       entry.move([["ZADD", "dead", Time.now.to_f, entry.text]])

@@ -186,6 +186,36 @@ func TestSidekiqSchedulerMiddleware(t *testing.T) {
 	}
 }
 
+// An entry that no push can accept goes to the dead set, instead of failing after every claim.
+func TestSidekiqSchedulerInvalidJobs(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	fields := []string{
+		`"queue":""`, `"queue":null`, `"queue":"` + strings.Repeat("q", 507) + `"`,
+		`"note":"` + "\xff" + `"`, `"note":1e999`,
+	}
+	for _, field := range fields {
+		a.runRedis("ZADD", "schedule", dueScore, `{"class":"Job","args":[],`+field+`}`)
+	}
+	longest := strings.Repeat("q", 506)
+	a.runRedis("ZADD", "schedule", dueScore, `{"class":"Job","args":[],"queue":"`+longest+`"}`)
+	a.runRedis("ZADD", "schedule", dueScore, `{"class":"Job","args":["no queue","default"]}`)
+	a.setGem(eagerScheduler)
+	a.startWorker("{}").awaitLog(finished("no queue"))
+	a.awaitSet("schedule", 0)
+	a.awaitSet("dead", len(fields))
+	a.awaitWaiting(longest, 1)
+}
+
+func TestSidekiqSchedulerEscapesItsLog(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	a.addDue("schedule", "a\x1b[2J\nb")
+	a.setGem(eagerScheduler + `middleware { |_, value| raise value }`)
+	w := a.startWorker("{}")
+	w.awaitLog(`cannot enqueue job a\e[2J\nb of schedule`)
+	w.awaitLog(`so it will be retried: RuntimeError: a\e[2J\nb`)
+	w.awaitLog(`a due job will be retried: a\e[2J\nb`)
+}
+
 // A middleware that looks for duplicates finds the other jobs of the set, but not the due job.
 func TestSidekiqSchedulerDuplicates(t *testing.T) {
 	a := startPlainSidekiqApp(t)
