@@ -102,7 +102,7 @@ func (c *Call) Precheck(ctx context.Context) *Error {
 	if e := c.checkRole(); e != nil {
 		return e
 	}
-	return c.awaitVersion(ctx, c.Operation.MinVersion)
+	return c.RequireVersion(ctx, c.Operation.MinVersion, "")
 }
 
 func (c *Call) checkRole() *Error {

@@ -86,6 +86,13 @@ func takesTurns(stack string, item Item) bool {
 	return item.Job.Group.Name != "" && !strings.HasSuffix(stack, ".dead")
 }
 
+// runsInOrder reports whether a job of a stack counts as ordered, so that only a chosen limit of
+// deliveries or an explicit nack makes it a dead letter.
+func runsInOrder(ctx *Context, stack string, item Item) bool {
+	return ctx.Version >= api.OrderedRetriesSince && takesTurns(stack, item) &&
+		item.Job.Group.Concurrency == 1
+}
+
 // enqueue adds an arriving item at an end of the stack. A job that takes group turns is instead
 // parked behind the other jobs of its group, and enters the stack if the group allows it.
 func (s *Stack) enqueue(name string, item Item, end keyspace.End) {
@@ -239,6 +246,10 @@ func (s *Stack) listGroups(ctx *Context, q native.ListGroups) execution.Reply {
 			retry := byID(g.Retries)[0]
 			row.Job = retry.jobID(ctx, retry.ID)
 			row.Error = retry.Job.Error
+			row.Ordered = runsInOrder(ctx, q.Stack, retry.Item)
+			if ctx.Version >= api.OrderedRetriesSince {
+				row.Deliveries = retry.Deliveries
+			}
 		}
 		rows = append(rows, row)
 	}

@@ -49,7 +49,7 @@ func (s *Store) reserveMany(ctx *Context, c native.ReserveMany) execution.Reply 
 			stack, r = stack.reserveAs(name, ctx.newID(), c.Each, ctx)
 			p.Rows = append(p.Rows, execution.Row{
 				Name: name, Number: r.Lease, Value: r.Values[0], Deliveries: r.Deliveries, Job: r.Job,
-				Unique: r.Unique,
+				Unique: r.Unique, Ordered: r.Ordered,
 			})
 			s.update(ctx, name, stack)
 		}
@@ -78,6 +78,10 @@ func (s *Stack) reserveAs(
 		now.LastDelivery = &GroupDelivery{Index: ctx.Index, Job: l.Item, Before: s}
 		l.WasReserved = true
 	}
+	isOrdered := runsInOrder(ctx, name, l.Item)
+	if isOrdered && c.DefaultLimit {
+		l.Most = 0
+	}
 	l.Deliveries++
 	l.End, l.Place = c.End, place
 	now.lease(l)
@@ -85,7 +89,7 @@ func (s *Stack) reserveAs(
 	now.passTurn(name, l.Item)
 	return now, execution.Reply{
 		Size: now.Size(), Values: [][]byte{l.Value}, Lease: l.Number, Deliveries: l.Deliveries,
-		Job: l.jobID(ctx, id), Unique: l.Job.Unique,
+		Job: l.jobID(ctx, id), Unique: l.Job.Unique, Ordered: isOrdered,
 	}
 }
 
@@ -132,6 +136,9 @@ func (s *Store) explainLoss(
 
 // nack ends a lease, unless there is none.
 func (s *Store) nack(ctx *Context, c native.Nack) execution.Reply {
+	if c.Undecodable && ctx.Version < api.OrderedRetriesSince {
+		return execution.Reply{Code: execution.BadRequest}
+	}
 	_, r := Do(s.things.At(ctx.Index, c.Stack), native.Ack{Stack: c.Stack, Lease: c.Lease}, ctx)
 	if r.Code == execution.OK {
 		if c.Error = native.CutError(c.Error); s.AtQuota {
@@ -152,6 +159,9 @@ func (s *Store) giveBack(ctx *Context, c native.Nack) (deadBlocked bool) {
 		dead := name + ".dead"
 		there := s.things.At(ctx.Index, dead)
 		others, isStack := there.(*Stack)
+		if c.Undecodable && !runsInOrder(ctx, name, l.Item) {
+			c.Dead = true
+		}
 		if ctx.Version >= api.QueuesSince && (c.Dead || !c.Uncounted || c.Error != "") {
 			l.Job.Error = c.Error
 		}

@@ -105,7 +105,7 @@ func (s *Store) Apply(inputs *statemachine.Context, command []byte) statemachine
 		return statemachine.Outcome{Refusal: statemachine.OutOfSteps}
 	}
 	if s.AtQuota {
-		command = withoutWorkers(o, command)
+		command = editReserves(o, command, dropWorker)
 	}
 	reply := s.write(ctx, o, command)
 	outcome := statemachine.Outcome{ExtraOps: ctx.extraOps, Steps: ctx.steps}
@@ -304,9 +304,9 @@ func named[T any](s *Store, index uint64, q native.ListStacks) iter.Seq2[string,
 }
 
 // WithoutGuard returns an Exec without its watched names, an Eval without its text, a reserve
-// without its worker, or nil.
+// without its headers, or nil.
 func (s *Store) WithoutGuard(command []byte) []byte {
-	if bare := withoutWorkers(store.WriteOf(command), command); len(bare) < len(command) {
+	if bare := editReserves(store.WriteOf(command), command, dropGuard); len(bare) < len(command) {
 		return bare
 	}
 	a, err := store.WriteOf(command).Decode(command)

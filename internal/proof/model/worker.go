@@ -9,21 +9,30 @@ import (
 // only for ASCII.
 func cutWorker(label string) string { return label[:min(len(label), 128)] }
 
-// withoutWorkers returns an encoded operation without the worker labels of its reserves.
-func withoutWorkers(o *execution.Operation, encoded []byte) []byte {
+// dropWorker removes the part of a reserve that a lease does not store at the quota.
+func dropWorker(c *native.Reserve) { c.Worker = "" }
+
+// dropGuard removes the parts of a reserve that may differ in its retry.
+func dropGuard(c *native.Reserve) {
+	c.Worker = ""
+	c.DefaultLimit = false
+}
+
+// editReserves returns an encoded operation in which edit has changed each reserve.
+func editReserves(o *execution.Operation, encoded []byte, edit func(*native.Reserve)) []byte {
 	a, err := o.Decode(encoded)
 	if err != nil {
 		return encoded
 	}
 	switch c := a.(type) {
 	case *native.Reserve:
-		c.Worker = ""
+		edit(c)
 	case *native.ReserveMany:
-		c.Each.Worker = ""
+		edit(&c.Each)
 	case *native.Txn:
 		for _, steps := range [][]native.Step{c.Then, c.Else} {
 			for i, step := range steps {
-				steps[i].Encoded = withoutWorkers(native.Operations.Named(step.Do), step.Encoded)
+				steps[i].Encoded = editReserves(native.Operations.Named(step.Do), step.Encoded, edit)
 			}
 		}
 	default:

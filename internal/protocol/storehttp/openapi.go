@@ -74,8 +74,8 @@ func signature(o *execution.Operation) openapi.Signature {
 	if o.Name == "job" {
 		s.Problems["404"] = openapi.ResponseRef("NoSuchJob")
 	}
-	if workerOf(o.New()) != nil || isTransaction(o) {
-		s.Labels = openapi.ParameterRefs("Worker")
+	if reserveOf(o.New()) != nil || isTransaction(o) {
+		s.Labels = openapi.ParameterRefs("Worker", "DefaultLimit")
 	}
 	switch {
 	case !o.Read:

@@ -47,8 +47,8 @@ func (x *Exchange) allowOrigin(origin []string) bool {
 		return true
 	}
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
-	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Drystone-Timeout, "+
-		"Drystone-Worker, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID")
+	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Drystone-Default-Limit, "+
+		"Drystone-Timeout, Drystone-Worker, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID")
 	h.Set("Access-Control-Max-Age", "600")
 	x.SendStatus(http.StatusNoContent)
 	return false

@@ -15,7 +15,8 @@ import (
 type GroupStatus struct {
 	Waiting, Parked   uint64 // Waiting includes Parked
 	Reserved, Delayed uint64
-	Retry             Job // the delayed retry with the lowest lease ID, if any
+	Retry             Job    // the delayed retry with the lowest lease ID, if any
+	Deliveries        uint64 // of that retry
 }
 
 // GroupStatus returns the status of a job group, in O(log n).
@@ -27,7 +28,9 @@ func (e *Editor) GroupStatus(l *List, group string) GroupStatus {
 	}
 	if id := l.delayGroups().first(group, true); id > 0 {
 		clock, at, _ := l.findDelayed(id)
-		s.Retry = l.delays.get(clock, at).Job
+		retry := l.delays.get(clock, at)
+		s.Retry = retry.Job
+		s.Deliveries = retry.deliveries
 		s.Retry.ID = e.JobID(s.Retry, id)
 	}
 	return s

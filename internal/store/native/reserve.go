@@ -17,6 +17,9 @@ type Reserve struct {
 	MaxDeliveries uint64 // an item that was given out so often is dead; 0: none ever is
 	Backoff       keyspace.Backoff
 	Worker        string // a label for operators; it must be empty before api.WorkersSince
+	// DefaultLimit marks MaxDeliveries as a default that nobody has chosen, so it does not apply to a
+	// job of an ordered group. It must be false before api.OrderedRetriesSince.
+	DefaultLimit bool
 }
 
 func (Reserve) command() {}
@@ -27,7 +30,10 @@ func (c *Reserve) Record(r *codec.Record) {
 	r.Byte((*byte)(&c.End))
 	r.Uvarint(&c.LeaseMs)
 	r.Uvarint(&c.MaxDeliveries)
-	r.Extension(func() bool { return c.Worker != "" }, func() { r.String(&c.Worker) })
+	r.Extension(func() bool { return c.Worker != "" || c.DefaultLimit }, func() {
+		r.String(&c.Worker)
+		r.Flag(&c.DefaultLimit)
+	})
 	c.Backoff.Record(r)
 }
 
@@ -57,6 +63,11 @@ func (c *Reserve) valid() bool {
 	return keyspace.ValidName(c.Stack) && c.End.Valid() && c.LeaseMs > 0
 }
 
+// isSupported reports whether the entry's cluster version has the fields that c uses.
+func (c *Reserve) isSupported(x *Execution) bool {
+	return (c.Worker == "" || x.Rules.LeaseWorkers) && (!c.DefaultLimit || x.Rules.OrderedRetries)
+}
+
 // canReserve says whether a reserve need not wait, as canPop does.
 func canReserve(x *Execution, c Reserve) bool { return !c.valid() || hasJob(x, c.Stack) }
 
@@ -71,7 +82,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	_, again := x.Lease(c.Stack, ctx.Op) // by the same transaction, and a lease's ID is its op
 	again = again || found && k.HasDelayed(ctx.Op)
 	switch {
-	case !c.valid(), again, c.Worker != "" && !x.Rules.LeaseWorkers:
+	case !c.valid(), again, !c.isSupported(x):
 		return Reply{Code: execution.BadRequest}
 	case !found:
 		return Reply{Code: x.Missing(c.Stack, execution.NoSuchStack)}
@@ -86,7 +97,7 @@ func reserve(x *Execution, ctx *statemachine.Context, c Reserve) Reply {
 	lease := c.lease(x, k, id)
 	return Reply{
 		Size: k.Size(), Values: [][]byte{lease.Value}, Lease: id, Deliveries: lease.Deliveries,
-		Job: x.JobID(lease.Job, id), Unique: lease.Job.Unique,
+		Job: x.JobID(lease.Job, id), Unique: lease.Job.Unique, Ordered: x.IsOrdered(k, lease.Job.Group),
 	}
 }
 
@@ -95,7 +106,7 @@ func (c *Reserve) lease(x *Execution, k *keyspace.List, id uint64) keyspace.Leas
 	x.Effect.Took = true
 	lease := x.Reserve(k, c.End, id, keyspace.Lease{
 		Ends: x.Now + min(c.LeaseMs, keyspace.LongestTTL), MaxDeliveries: c.MaxDeliveries,
-		Backoff: c.Backoff, Worker: []byte(CutWorker(c.Worker)),
+		Backoff: c.Backoff, Worker: []byte(CutWorker(c.Worker)), DefaultLimit: c.DefaultLimit,
 	})
 	x.PassTurns()
 	return lease

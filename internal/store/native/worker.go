@@ -16,9 +16,9 @@ func CutWorker(label string) string {
 	return string(CutPreview([]byte(label), keyspace.MaxWorkerBytes))
 }
 
-// WithoutWorker returns the encoded command without its worker labels, or nil if it has none.
-// Deduplication compares commands in this form, because a retry may carry another label than the
-// original: the worker may have restarted, or the cluster version may have risen meanwhile.
+// WithoutWorker returns the encoded command without the Worker and DefaultLimit of its reserves, or
+// nil if it has neither. Deduplication compares commands in this form, because a retry may differ
+// in them: the worker may have restarted, or the cluster version may have risen meanwhile.
 func WithoutWorker(command []byte) []byte {
 	if !mayHaveWorker(command) { // a fast path, because every node gets here for nearly every write
 		return nil
@@ -31,17 +31,22 @@ func WithoutWorker(command []byte) []byte {
 	var c ReserveMany
 	if kindOf(command) == KindReserve {
 		c.Each.Record(&from)
-		c.Each.Worker = ""
+		c.Each.dropWorker()
 		c.Each.Record(&to)
 	} else {
 		c.Record(&from)
-		c.Each.Worker = ""
+		c.Each.dropWorker()
 		c.Record(&to)
 	}
 	if from.End() != nil || len(to.Encoded()) == len(command) {
 		return nil
 	}
 	return to.Encoded()
+}
+
+func (c *Reserve) dropWorker() {
+	c.Worker = ""
+	c.DefaultLimit = false
 }
 
 func txnWithoutWorkers(command []byte) []byte {

@@ -68,6 +68,21 @@ func (s *Store) drawJobGroupFields(a operation.Argument) {
 	}
 }
 
+// drawMarks may mark the limit of a reserve as a default, or the job of a nack as undecodable.
+func (s *Store) drawMarks(a operation.Argument) {
+	if !s.usesJobGroups() || s.log.Version < api.OrderedRetriesSince {
+		return
+	}
+	switch c := a.(type) {
+	case *native.Reserve:
+		c.DefaultLimit = s.Below(2) == 0
+	case *native.ReserveMany:
+		c.Each.DefaultLimit = s.Below(2) == 0
+	case *native.Nack:
+		c.Undecodable = !c.Dead && s.Below(3) == 0
+	}
+}
+
 // backlogGroup is the job group that drawBacklog fills with more jobs than one cancel deletes.
 var backlogGroup = jobGroups[0]
 

@@ -97,7 +97,8 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 				*v = strconv.AppendInt(nil, int64(s.Below(100)), 10)
 			}
 		case *bool:
-			*v = queues && f.Name != "free" && s.Below(3) == 0 // drawUniqueFields sets "free"
+			// drawUniqueFields sets "free", and drawMarks sets "undecodable".
+			*v = queues && f.Name != "free" && f.Name != "undecodable" && s.Below(3) == 0
 		case *int64:
 			*v = int64(s.Below(9)) - 4
 		case *operation.Duration:
@@ -151,6 +152,7 @@ func (s *Store) encode(o *execution.Operation, name string) []byte {
 	}
 	s.drawUniqueFields(a)
 	s.drawJobGroupFields(a)
+	s.drawMarks(a)
 	if c, isLimit := a.(*native.SetLimit); isLimit {
 		c.Limit = s.drawLimit(name)
 	}
