@@ -6,48 +6,77 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
-// checkStoredData refuses a job whose JSON has no data, such as {} or [{},{}], because the job has
-// its data in a struct without an exported field. For any other job, it reads only a few bytes.
+// checkStoredData refuses a job that has data in a struct without an exported field, at any depth.
+// JSON stores such a struct as {}, so a job without that text is not searched.
 func checkStoredData(job reflect.Value, encoded []byte) error {
-	if len(bytes.TrimLeft(encoded, "{}[],")) > 0 {
+	if !bytes.Contains(encoded, []byte("{}")) {
 		return nil
 	}
 	lost := findLostStruct(job)
 	if lost == nil {
 		return nil
 	}
-	e := invalidOptions(fmt.Sprintf("The type %v has no exported field, so the job would be stored "+
+	e := invalidOptions(fmt.Sprintf("The type %v has no exported field, so the job would store it "+
 		"as {}, and its data would be lost.", lost))
-	e.Next = "Begin the names of the type's fields with capital letters, or give it a MarshalJSON."
+	e.Next = "Begin the names of the type's fields with capital letters, or give it a MarshalJSON. " +
+		"To leave a field out of the job, tag it with `json:\"-\"`."
 	return e
 }
 
 // findLostStruct returns the type of a struct that has data, but no field that JSON stores, or nil.
-// It follows pointers, interfaces and lists as the encoder does, so it cannot meet a cycle in a
-// value that the encoder has accepted.
+// It visits only the values that the encoder visits, so it cannot meet a cycle in a value that the
+// encoder has accepted.
 func findLostStruct(v reflect.Value) reflect.Type {
-	if !v.IsValid() || hasMarshaler(v) {
+	if !v.IsValid() || !canHoldStruct(v.Type()) || hasMarshaler(v) {
 		return nil
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		return findLostStruct(v.Elem())
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			if lost := findLostStruct(v.Index(i)); lost != nil {
-				return lost
-			}
-		}
 	case reflect.Struct:
 		if hasStoredField, hasLostData := scanFields(v, nil); hasLostData && !hasStoredField {
 			return v.Type()
 		}
+		for field := range stablejson.FieldValues(v) {
+			if lost := findLostStruct(field); lost != nil {
+				return lost
+			}
+		}
+		return nil
+	}
+	if !canHoldStruct(v.Type().Elem()) {
+		return nil
+	}
+	for _, element := range v.Seq2() {
+		if lost := findLostStruct(element); lost != nil {
+			return lost
+		}
 	}
 	return nil
+}
+
+// canHoldStruct reports whether a value of type t may be or contain a struct with data.
+func canHoldStruct(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Array, reflect.Map:
+		return true
+	}
+	return t.Kind() == reflect.Struct && !isSyncType(t)
+}
+
+// isSyncType reports whether t only coordinates goroutines. Its state is not a job's data.
+func isSyncType(t reflect.Type) bool {
+	switch t {
+	case reflect.TypeFor[sync.Mutex](), reflect.TypeFor[sync.RWMutex](),
+		reflect.TypeFor[sync.Once](), reflect.TypeFor[sync.WaitGroup]():
+		return true
+	}
+	return false
 }
 
 // hasMarshaler reports whether the encoder calls a method of v.
@@ -71,7 +100,7 @@ func scanFields(v reflect.Value, outer []reflect.Type) (hasStoredField, hasLostD
 		name, _, _ := strings.Cut(tag, ",")
 		embedded, isEmbedded := embeddedStruct(field, value)
 		switch {
-		case tag == "-" || field.Name == "_":
+		case tag == "-" || field.Name == "_" || isSyncType(field.Type):
 		case isEmbedded && name == "":
 			hasStored, hasLost := scanFields(embedded, append(outer, v.Type()))
 			hasStoredField = hasStoredField || hasStored

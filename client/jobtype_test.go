@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math/big"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -46,7 +48,28 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 	}
 	loop := &chain{order: 1}
 	loop.chain = loop
+	type outer struct {
+		Order   int
+		Amount  hidden `json:",omitzero"`
+		ByTax   map[string]*hidden
+		Any     any
+		Skipped *outer `json:"-"`
+		Tags    map[string]struct{}
+		Mu      *sync.Mutex
+		Guard   *struct{ sync.RWMutex }
+	}
+	harmless := &outer{Order: 1, Tags: map[string]struct{}{"a": {}}, Mu: new(sync.Mutex)}
+	harmless.Guard = new(struct{ sync.RWMutex })
+	harmless.Guard.Lock()
+	harmless.Mu.Lock()
+	harmless.Skipped = &outer{Amount: hidden{1}, Skipped: harmless}
+	harmless.ByTax = map[string]*hidden{"none": nil, "zero": {}}
+	harmless.Any = []any{time.Unix(1, 0), map[string]big.Int{"a": *big.NewInt(1)}}
+	counter := new(atomic.Int64)
+	counter.Store(1)
 	refused := []any{
+		outer{Order: 1, Amount: hidden{1}}, outer{ByTax: map[string]*hidden{"full": {1}}},
+		outer{Any: []any{1, map[string]any{"a": errors.New("a")}}}, struct{ *outer }{&outer{Any: counter}},
 		hidden{order: 1}, &hidden{1}, new(&hidden{1}), struct{ hidden }{hidden{1}},
 		struct{ *Hidden }{&Hidden{order: 1}}, skipping{order: 1}, loop, decodedByHand{"a"},
 		[]hidden{{}, {1}}, [1][]any{{&hidden{1}}}, errors.New("a"),
@@ -57,7 +80,7 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 		struct{ *Hidden }{}, struct{ *Hidden }{&Hidden{}}, visible{}, partial{order: 1},
 		skipping{Cache: "a", visible: visible{1}}, tagged{1, hidden{}}, &encodedAsEmpty{cache: 1},
 		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), *big.NewInt(1), "{}",
-		map[string]int{},
+		map[string]int{}, harmless, struct{ *outer }{},
 	}
 	jobs := NewJobs[any](nil, "jobs")
 	for _, value := range refused {

@@ -2,6 +2,7 @@ package stablejson
 
 import (
 	"encoding/json"
+	"iter"
 	"reflect"
 	"strings"
 	"sync"
@@ -52,6 +53,18 @@ func FieldIndexes(t reflect.Type) (indexes [][]int) {
 		indexes = append(indexes, f.index)
 	}
 	return indexes
+}
+
+// FieldValues yields the fields that appear in the JSON of the struct v.
+func FieldValues(v reflect.Value) iter.Seq[reflect.Value] {
+	return func(yield func(reflect.Value) bool) {
+		for _, f := range infoOf(v.Type()).fields {
+			value, err := v.FieldByIndexErr(f.index) // it fails at a nil embedded pointer
+			if err == nil && !f.omits(value) && !yield(value) {
+				return
+			}
+		}
+	}
 }
 
 // Since Go 1.27, json.RawMessage is an alias of jsontext.Value. A type argument has the long form.
