@@ -178,29 +178,39 @@ func (t *transport) expire(c *conn) {
 	}
 }
 
-// closeIdleTo closes the idle connections to one server.
-func (t *transport) closeIdleTo(o origin) {
+// closeIdleTo closes up to limit idle connections to one server, the least recently used first.
+func (t *transport) closeIdleTo(o origin, limit int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, c := range t.idle[o] {
+	idle := t.idle[o]
+	closed := min(limit, len(idle))
+	for _, c := range idle[:closed] {
 		c.close()
 	}
-	delete(t.idle, o)
+	t.idle[o] = slices.Delete(idle, 0, closed)
+	if len(t.idle[o]) == 0 {
+		delete(t.idle, o)
+	}
 }
 
 // dropIdleConnections closes the idle connections to an endpoint at which an attempt was silent, or
 // failed after a long time. If a load balancer has dropped that attempt's connection, it has
-// dropped the idle ones too. An http.Transport can only close its idle connections to all endpoints
-// at once.
+// dropped the idle ones too.
 func (c *Client) dropIdleConnections(e *endpoint) {
 	if c.pool.answeredAt(e).IsZero() {
 		// e has never answered, so it has no idle connections. An http.Transport would also close a
 		// connection that is still being opened.
 		return
 	}
+	c.closeIdleTo(e, maxIdleConns)
+}
+
+// closeIdleTo closes up to limit idle connections to an endpoint. An http.Transport can only close
+// all of its idle connections at once, to all endpoints.
+func (c *Client) closeIdleTo(e *endpoint, limit int) {
 	h := c.httpFor(e)
 	if t, own := h.Transport.(*transport); own {
-		t.closeIdleTo(originOf(e.url))
+		t.closeIdleTo(originOf(e.url), limit)
 		t.base.CloseIdleConnections() // t.base has the connections through a proxy
 		return
 	}

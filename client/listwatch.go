@@ -100,7 +100,8 @@ func (w *watch) readPage(ctx context.Context, after string) (KeyList, error) {
 // caller has from before a gap, and that were on no page.
 func (w *watch) listPages(ctx context.Context, page KeyList) (err error) {
 	unlisted := maps.Clone(w.known)
-	reader := listReader{watch: w, batchSize: 1}
+	reader := listReader{watch: w, batchSize: 1, connections: map[string]int{}}
+	defer reader.closeConnections()
 	for {
 		names := make([]string, len(page.Keys))
 		for i, k := range page.Keys {
@@ -125,12 +126,26 @@ func (w *watch) listPages(ctx context.Context, page KeyList) (err error) {
 type listReader struct {
 	watch     *watch
 	batchSize int // the number of keys in the next batch
+	// connections holds, for each endpoint, the size of the largest batch that it has served.
+	connections map[string]int
+}
+
+// closeConnections closes the connections that only the concurrent reads needed. Otherwise every
+// watcher of a deployment would hold a node's descriptors until its idle timeout.
+func (r *listReader) closeConnections() {
+	c := r.watch.client
+	for url, count := range r.connections {
+		if e := c.pool.find(url); e != nil && count > http.DefaultMaxIdleConnsPerHost {
+			c.closeIdleTo(e, count-1)
+		}
+	}
 }
 
 // keyState is the state of a key, as the event that leads to it.
 type keyState struct {
-	event Event
-	op    uint64 // the state reflects all changes of the key up to this op
+	event    Event
+	op       uint64 // the state reflects all changes of the key up to this op
+	endpoint string // the endpoint that has answered the read
 }
 
 // listKeys yields the states of keys in order, as of the log index minIndex or later.
@@ -178,6 +193,9 @@ func (r *listReader) readBatch(ctx context.Context, keys []string, minIndex uint
 		defer cancel()
 		inParallel(len(keys), func(i int) { states[i], errs[i] = w.readState(ctx, keys[i], minIndex) })
 	}
+	for _, state := range states {
+		r.connections[state.endpoint] = max(r.connections[state.endpoint], len(keys))
+	}
 	largest := 1
 	for i, state := range states {
 		if errs[i] != nil {
@@ -213,13 +231,14 @@ func (w *watch) readState(ctx context.Context, key string, minIndex uint64) (key
 	put := Event{Type: EventPut, Key: key, Value: v.Value, Revision: v.Revision}
 	switch failure, _ := errors.AsType[*Error](err); {
 	case isMissingKey(err):
-		return keyState{Event{Type: EventDelete, Key: key}, failure.Op}, nil
+		return keyState{Event{Type: EventDelete, Key: key}, failure.Op, failure.Endpoint}, nil
 	case err != nil:
 		return keyState{}, err
 	case v.Revision == unknownRevision:
-		return keyState{put, v.Op}, nil // the value reflects all changes up to the op of the read
+		// The value reflects all changes up to the op of the read.
+		return keyState{put, v.Op, v.Endpoint}, nil
 	}
-	return keyState{put, opOf(v.Revision)}, nil
+	return keyState{put, opOf(v.Revision), v.Endpoint}, nil
 }
 
 // emitState yields the state of a key. It yields nothing if the key is missing, unless the caller

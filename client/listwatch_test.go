@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net"
+	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -105,6 +108,62 @@ func TestListThenWatch(t *testing.T) {
 	}
 	if <-written; !maps.Equal(got.values, want) {
 		t.Errorf("the copy of %d keys differs from the %d that exist", len(got.values), len(want))
+	}
+}
+
+// countedConn counts itself in open until it is closed.
+type countedConn struct {
+	*net.TCPConn
+	open *atomic.Int64
+}
+
+func (c countedConn) Close() error {
+	err := c.TCPConn.Close()
+	if err == nil {
+		c.open.Add(-1)
+	}
+	return err
+}
+
+func TestListingClosesItsConnections(t *testing.T) {
+	address, stop := oneNode()
+	t.Cleanup(stop)
+	var open atomic.Int64
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		open.Add(1)
+		return countedConn{conn.(*net.TCPConn), &open}, nil
+	}
+	own := &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 100}}
+	c, err := client.New(client.Options{Endpoints: []string{address}, Timeout: time.Minute, HTTP: own})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var steps []client.Fields
+	for i := range 100 {
+		steps = append(steps, client.Fields{"do": "put", "key": fmt.Sprint("k/", i), "value": "v"})
+	}
+	if _, err := c.Txn(t.Context(), client.Txn{Then: steps}, client.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for e, err := range c.Watch(t.Context(), client.WatchOptions{Prefix: "k/", List: true}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if e.Type != client.EventListed {
+			continue
+		}
+		// The transport may still be finishing a dial that a faster read has made needless.
+		for deadline := time.Now().Add(30 * time.Second); open.Load() > 3; time.Sleep(time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("after its listing, the watch holds %d connections", open.Load())
+			}
+		}
+		return
 	}
 }
 
