@@ -25,9 +25,9 @@ func newLimitCommand(g *cli.Globals) *cobra.Command {
 limit, the stack counts as empty for work and reserve. Pops and Redis clients
 ignore limits.
 
-Each call with a flag replaces both limits, so a flag that you leave out means
-no limit. A missing stack is created. Without flags, the command only shows the
-limits.
+A limit whose flag you leave out stays as it is. To remove one, give
+--concurrency 0 or --rate none. A missing stack is created. Without flags, the
+command only shows the limits.
 
 Jobs are spread evenly over the period, and a backlog gets about nine tenths of
 the rate. Retries count too. A crashed worker holds its place until its lease
@@ -73,6 +73,8 @@ func showLimit(
 	return printLimit(c, stack.Limit)
 }
 
+// setLimit sets the limits whose flags are given. The cluster replaces both limits together, so the
+// other one is sent with its current value.
 func setLimit(
 	ctx context.Context, c *cobra.Command, g *cli.Globals, cl *client.Client, name string,
 	limit client.QueueLimit,
@@ -82,6 +84,14 @@ func setLimit(
 	if err != nil && !isMissing {
 		return err
 	}
+	isGiven := c.Flags().Changed
+	if isGiven("rate") && !isGiven("concurrency") {
+		limit.Concurrency = before.Limit.Concurrency
+	}
+	if isGiven("concurrency") && !isGiven("rate") {
+		limit.Rate = before.Limit.Rate
+		limit.Per = before.Limit.Per
+	}
 	meta, err := cl.SetLimit(ctx, name, limit, g.Write())
 	if err != nil {
 		return err
@@ -89,7 +99,6 @@ func setLimit(
 	if isMissing && limit != (client.QueueLimit{}) {
 		c.PrintErrf("stack %q was created\n", name)
 	}
-	warnOfOmittedLimit(c, before.Limit)
 	write := g.RecordWrite(c, meta)
 	if g.JSON {
 		return cli.PrintJSON(c.OutOrStdout(), struct {
@@ -98,20 +107,6 @@ func setLimit(
 		}{limitJSON{limit}, write})
 	}
 	return printLimit(c, limit)
-}
-
-// warnOfOmittedLimit warns if the user gave only one of --concurrency and --rate, although the
-// stack had the other limit too. The command replaces both limits, so it has removed the omitted
-// one. old holds the limits before the command.
-func warnOfOmittedLimit(c *cobra.Command, old client.QueueLimit) {
-	const warning = "warning: this has removed the other limit; to keep it, also give %s %v\n"
-	hasConcurrency, hasRate := c.Flags().Changed("concurrency"), c.Flags().Changed("rate")
-	if hasRate && !hasConcurrency && old.Concurrency > 0 {
-		c.PrintErrf(warning, "--concurrency", old.Concurrency)
-	}
-	if hasConcurrency && !hasRate && old.Rate > 0 {
-		c.PrintErrf(warning, "--rate", formatRate(old.Rate, old.Per))
-	}
 }
 
 type limitJSON struct {
