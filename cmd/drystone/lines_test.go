@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"unicode/utf16"
 
 	"github.com/drystone-store/drystone/internal/command"
+	"github.com/drystone-store/drystone/internal/command/cli"
 )
 
 // Values go through a pipe and come out as they were, also with newlines in them. The shell can ask
@@ -125,4 +127,20 @@ func TestTextsAsSaved(t *testing.T) {
 	run("push jobs --lines", "\xff\xfea\x00b", "drystone: standard input is not valid UTF-16LE")
 	run("txn -", "", "drystone: the transaction is empty")
 	run("txn -", "{", "drystone: the transaction is not valid JSON: unexpected end")
+	const atX = "drystone: the transaction is not valid JSON: invalid character 'x' looking for " +
+		"beginning of value, at line 2, column 5"
+	run("txn -", "{\n\"é\":x}", atX)
+	run("txn -", "\ufeff{\r\n\"é\":x}", atX)
+	run("txn -", "\xff\xfe{\x00\n\x00\"\x00\xe9\x00\"\x00:\x00x\x00}\x00", atX)
+}
+
+func TestTxnWithManyStepsTakesLittleMemory(t *testing.T) {
+	text := `{"then":[` + strings.Repeat("{},", 100_000) + `{}]}`
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, _, err := readTxn(new(cli.Globals), nil, text)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > 20*uint64(len(text)) {
+		t.Errorf("%d bytes took %d, with the error %v", len(text), allocated, err)
+	}
 }

@@ -10,11 +10,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
 	"github.com/drystone-store/drystone/internal/command/cli"
+	"github.com/drystone-store/drystone/internal/store/native"
 )
 
 func newTxnCommand(g *cli.Globals) *cobra.Command {
@@ -50,16 +52,16 @@ For bytes that are not UTF-8, write a step's values in base64 with
 					Results   []json.RawMessage `json:"results"`
 				}
 				o := client.CallOptions{WriteOptions: g.Write(), Meta: &meta}
-				deleted := slices.Concat(deletedStacks(branches.Then), deletedStacks(branches.Else))
+				deleted := slices.Concat(deletedStacks(branches.Then[:]), deletedStacks(branches.Else[:]))
 				before := lookUpStacks(ctx, cl, deleted, client.ReadOptions{})
 				defer before.cancel()
 				if err := cl.With(o).Write(ctx, "txn", text, &out); err != nil {
 					return err
 				}
 				w := g.RecordWrite(c, meta)
-				steps := branches.Then
+				steps := branches.Then[:]
 				if !out.Succeeded {
-					steps = branches.Else
+					steps = branches.Else[:]
 				}
 				warnOfDeletedLimits(c, before, deletedStacks(steps), meta)
 				warnOfDeletedAlarms(c, before, deletedStacks(steps), meta)
@@ -84,8 +86,9 @@ For bytes that are not UTF-8, write a step's values in base64 with
 	}
 }
 
-// txnSteps holds the parts of a transaction that are needed to print its results.
-type txnSteps struct{ Then, Else []txnStep }
+// txnSteps holds the parts of a transaction that are needed to print its results. The decoder
+// skips the steps that do not fit into the arrays, and the cluster refuses such a transaction.
+type txnSteps struct{ Then, Else [native.MaxSteps]txnStep }
 
 type txnStep struct {
 	Do, Stack, Unique, Group string
@@ -127,13 +130,23 @@ func readTxn(g *cli.Globals, c *cobra.Command, arg string) (
 	case len(bytes.TrimSpace(text)) == 0:
 		err = cli.Usagef("the transaction is empty")
 	default:
-		f := cli.Usagef("the transaction is not valid JSON: %v, at byte %d", syntax, syntax.Offset)
+		f := cli.Usagef("the transaction is not valid JSON: %v, at %s", syntax,
+			formatPosition(text, int(syntax.Offset)-1))
 		if arg != "-" {
 			f.Next = "In a shell, put the transaction in single quotes."
 		}
 		err = f
 	}
 	return text, steps, err
+}
+
+// formatPosition returns the line and the column of the byte at an offset, counted in characters
+// from 1. Unlike the offset, they do not depend on the encoding or the byte-order mark of a file.
+func formatPosition(text []byte, offset int) string {
+	before := text[:min(max(offset, 0), len(text))]
+	line := bytes.Count(before, []byte("\n")) + 1
+	lineStart := bytes.LastIndexByte(before, '\n') + 1
+	return fmt.Sprintf("line %d, column %d", line, utf8.RuneCount(before[lineStart:])+1)
 }
 
 // print prints a step's reply in the format of the corresponding command.
