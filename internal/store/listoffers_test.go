@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -25,6 +26,9 @@ func TestListCommandsWakeARequestForEachNewItem(t *testing.T) {
 		"copy other q replace":      3,
 	} {
 		for _, limit := range []keyspace.Limit{{}, {Concurrency: 9}} {
+			if limit.IsSet() && strings.Contains(command, "renamenx") {
+				continue // it is refused, as TestCreatingCommandsSpareEmptyQueue shows
+			}
 			r := newLimitRig(t, limit)
 			r.call("rpush q a; rpush other a b c")
 			r.call(command)

@@ -429,6 +429,9 @@ func compareContent(t rapid.TB, ctx *statemachine.Context, s *store.Store, m *mo
 		case *model.Key:
 			same(native.GetKey{Key: name})
 			row := binary.AppendUvarint(binary.AppendUvarint(nil, x.Revision), x.Expires)
+			if x.IsNative {
+				count += 2
+			}
 			if count += len(row) + len(x.Value) + 16; x.Expires > 0 {
 				count += len(name) + 25
 			}

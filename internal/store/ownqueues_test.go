@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/drystone-store/drystone/internal/core/api"
@@ -60,6 +61,129 @@ func TestFlushSparesQueuedJobs(t *testing.T) {
 			if s.Bytes() != 0 {
 				t.Errorf("%s, version %d: FLUSHALL leaves %d bytes", name, version, s.Bytes())
 			}
+		}
+	}
+}
+
+func TestFlushSparesNativeState(t *testing.T) {
+	put := native.PutKey{Key: "k", Value: []byte("1")}
+	lock := native.PutKey{Key: "k", Value: []byte("me"), TTL: 1000}
+	putAndCall := func(commands string) func(jobStore) {
+		return func(s jobStore) {
+			s.request(put)
+			s.call(commands)
+		}
+	}
+	for name, c := range map[string]struct {
+		prepare   func(s jobStore)
+		isRefused bool
+	}{
+		"a key":       {func(s jobStore) { s.request(put) }, true},
+		"a lock":      {func(s jobStore) { s.request(lock) }, true},
+		"a counter":   {func(s jobStore) { s.request(native.IncrKey{Key: "k", By: 1}) }, true},
+		"a limit":     {func(s jobStore) { s.request(native.SetLimit{Stack: "q", Limit: hourly}) }, true},
+		"a kept name": {finishKeptJob, true},
+		"a pause":     {pauseEmptyQueue, true},
+		"a long key": {func(s jobStore) {
+			s.request(native.PutKey{Key: "k", Value: make([]byte, 5000)})
+			s.call("append k a; setrange k 1 b")
+		}, true},
+		"a key that Redis has changed": {
+			putAndCall("incr k; append k 0; set k 3; expire k 99; rename k other"), true,
+		},
+		"a key that Redis has deleted": {putAndCall("copy k other; del k; set k 1"), false},
+		"a released lock": {func(s jobStore) {
+			s.request(lock)
+			s.request(native.DeleteKey{Key: "k"})
+		}, false},
+		"an expired lock": {func(s jobStore) {
+			s.request(lock)
+			s.pass(1000)
+		}, false},
+		"only Redis data": {func(s jobStore) {
+			s.call("set a 1 nx px 900; incr b; lpush c 1; hset d e f")
+		}, false},
+	} {
+		for _, version := range []uint64{api.NativeKeysSince - 1, api.NativeKeysSince} {
+			s := newCurrentStore(t)
+			s.ctx.Version = version
+			c.prepare(s)
+			s.call("set page html")
+			s.Store = restored(t, s.Snapshot())
+			before := s.Bytes()
+			isRefused := s.do(redis.Flush{}).Code == execution.Refused
+			want := c.isRefused && version >= api.NativeKeysSince
+			if isRefused != want || isRefused && s.Bytes() != before || !isRefused && s.Bytes() != 0 {
+				t.Errorf("%s, version %d: refused: %v, and %d of %d bytes are left",
+					name, version, isRefused, s.Bytes(), before)
+			}
+			if got := s.call("flushall; set page html; flushdb"); got != "+OK" || s.Bytes() != 0 {
+				t.Errorf("%s, version %d: after FLUSHALL, FLUSHDB returns %s", name, version, got)
+			}
+		}
+	}
+}
+
+var keptPush = native.Push{Stack: "q", Values: values("a"), Unique: "receipt", KeepMs: 60_000}
+
+// finishKeptJob leaves the stack q empty, with a kept name.
+func finishKeptJob(s jobStore) {
+	s.request(keptPush)
+	s.request(native.Ack{Stack: "q", Lease: s.request(native.Reserve{Stack: "q", LeaseMs: 9000}).Lease})
+}
+
+func pauseEmptyQueue(s jobStore) {
+	s.request(native.CreateStack{Stack: "q"})
+	s.request(native.Pause{CreateStack: native.CreateStack{Stack: "q"}})
+}
+
+func TestDeleteKeepsNames(t *testing.T) {
+	for _, command := range []string{"del q", "unlink q", "expire q 0", "pexpireat q 1"} {
+		for _, version := range []uint64{api.KeepsNamesSince - 1, api.KeepsNamesSince} {
+			s := newCurrentStore(t)
+			s.ctx.Version = version
+			finishKeptJob(s)
+			s.call("lpush q b")
+			earlier := s.Snapshot()
+			s.do(evalOf("redis.call('del', 'q') while true do end")) // it is undone
+			if deleted, exists := s.call(command), s.call("exists q"); deleted != ":1" || exists != ":0" {
+				t.Errorf("%s returns %s, and then EXISTS returns %s", command, deleted, exists)
+			}
+			s.Store = restored(t, s.Snapshot())
+			if got := s.request(keptPush).Duplicate; got != (version >= api.KeepsNamesSince) {
+				t.Errorf("version %d: after %s, the push is a duplicate: %v", version, command, got)
+			}
+			s.pass(60_000)
+			s.call("del q")
+			if s.request(keptPush).Duplicate {
+				t.Errorf("version %d: after %s, the name does not expire", version, command)
+			}
+			restored(t, earlier)
+		}
+	}
+}
+
+func TestCreatingCommandsSpareEmptyQueue(t *testing.T) {
+	for name, prepare := range map[string]func(jobStore){
+		"a kept name": finishKeptJob,
+		"a limit":     func(s jobStore) { s.request(native.SetLimit{Stack: "q", Limit: hourly}) },
+		"a pause":     pauseEmptyQueue,
+	} {
+		s := newCurrentStore(t)
+		prepare(s)
+		s.call("set key 1; hset hash a b; lpush list a")
+		before := s.Bytes()
+		for _, command := range []string{
+			"incr q", "append q a", "setrange q 0 a", "setbit q 0 1", "set q a nx", "getset q a",
+			"msetnx q a", "hset q a b", "sadd q a", "zadd q 1 a", "xadd q * a b", "renamenx key q",
+			"copy key q", "copy hash q", "decide q a",
+		} {
+			if got := s.call(command); !strings.HasPrefix(got, "-WRONGTYPE") || s.Bytes() != before {
+				t.Errorf("with %s, %s returns %s", name, command, got)
+			}
+		}
+		if got := s.call("copy list q; lpop q; incr q"); !strings.HasPrefix(got, "-WRONGTYPE") {
+			t.Errorf("%s has not outlasted the copy of a list: INCR returns %s", name, got)
 		}
 	}
 }

@@ -65,6 +65,13 @@ func (r redisRules) flush() execution.Reply {
 			}
 		}
 	}
+	if r.ctx.Version >= api.NativeKeysSince && r.Store == r.In(0) {
+		for name := range r.All(r.ctx.Index) {
+			if r.isNativeKey(name) || r.hasSettings(name) {
+				return redis.ErrNativeState.Reply()
+			}
+		}
+	}
 	r.deleteAll()
 	return execution.Reply{}
 }

@@ -114,7 +114,7 @@ func (r redisRules) dict(of keyspace.Type, name string) (_ *Dict, ok bool) {
 // is a stack that has only reserved or delayed items.
 func (r redisRules) dictToChange(of keyspace.Type, name string) (_ *Dict, ok bool) {
 	d, ok := r.dict(of, name)
-	return d, ok && !r.hasHidden(name)
+	return d, ok && !r.isInUse(name)
 }
 
 // save stores d under the name. If d is empty and is not a stream, it deletes the name instead.

@@ -16,6 +16,7 @@ type Key struct {
 	Value    []byte
 	Revision uint64 // the op that changed it last
 	Expires  uint64 // see logTimeOf; 0: never
+	IsNative bool   // an HTTP operation has written it, so FLUSHDB must not delete it
 }
 
 // Do does the operation that has this argument. It returns the key as it is afterwards, and the
@@ -33,13 +34,17 @@ func (k *Key) Do(argument any, ctx *Context) (*Key, execution.Reply) {
 		case !c.Match.Met(k != nil, revision):
 			return k, execution.Reply{Code: execution.RevisionMismatch}
 		}
-		now := &Key{Value: c.Value, Revision: ctx.Op}
+		now := &Key{Value: c.Value, Revision: ctx.Op, IsNative: ctx.Version >= api.NativeKeysSince}
 		if c.TTL > 0 {
 			now.Expires = ctx.LogTime + min(uint64(c.TTL), 1<<62)
 		}
 		return now, execution.Reply{Created: k == nil, Revision: ctx.Op}
 	case native.IncrKey:
-		return k.incr(c, ctx)
+		now, reply := k.incr(c, ctx)
+		if reply.Code == execution.OK {
+			now.IsNative = ctx.Version >= api.NativeKeysSince
+		}
+		return now, reply
 	}
 	if k == nil {
 		return nil, execution.Reply{Code: execution.NoSuchKey}
@@ -68,6 +73,7 @@ func (k *Key) incr(c native.IncrKey, ctx *Context) (*Key, execution.Reply) {
 	sum, now := new(big.Int), Key{Revision: ctx.Op}
 	if k != nil {
 		now.Expires = k.Expires
+		now.IsNative = k.IsNative
 		if _, err := strconv.ParseInt(string(k.Value), 10, 64); err != nil {
 			return k, execution.Reply{Code: execution.NotANumber}
 		}

@@ -38,6 +38,16 @@ func (r redisRules) get(name string) Thing {
 
 func (r redisRules) put(name string, now Thing) { r.change(r.ctx, name, now) }
 
+// putKey writes a key's value and deadline. A key that was native stays native.
+func (r redisRules) putKey(name string, value []byte, expires uint64) {
+	r.put(name, &Key{value, r.ctx.Op, expires, r.isNativeKey(name)})
+}
+
+func (r redisRules) isNativeKey(name string) bool {
+	k, isKey := r.raw(name).(*Key)
+	return isKey && k.IsNative
+}
+
 func (r redisRules) isDecision(name string) bool {
 	_, is := r.raw(name).(*Decision)
 	return is
@@ -46,6 +56,16 @@ func (r redisRules) isDecision(name string) bool {
 func (r redisRules) hasHidden(name string) bool {
 	s := r.Stack(r.ctx.Index, name)
 	return s != nil && len(s.Leases)+len(s.Delayed) > 0
+}
+
+// isInUse reports whether a name that looks absent must not be taken by another type.
+func (r redisRules) isInUse(name string) bool {
+	return r.hasHidden(name) || r.ctx.Version >= api.KeepsEmptyQueueSince && r.hasSettings(name)
+}
+
+func (r redisRules) hasSettings(name string) bool {
+	s := r.Stack(r.ctx.Index, name)
+	return s != nil && (s.isLimited() || s.Paused || len(s.Kept) > 0)
 }
 
 func (r redisRules) tooLarge(values ...[]byte) bool {
@@ -250,14 +270,19 @@ func (r redisRules) deleteObject(name string) execution.Reply {
 	return reply
 }
 
-// clear deletes a name. A stack with a limit or a pause only loses its jobs.
+// clear deletes a name. A stack with a limit, a pause or kept names only loses its jobs.
 func (r redisRules) clear(name string) {
 	s, isStack := r.raw(name).(*Stack)
 	r.put(name, nil)
-	if isStack && r.ctx.Version >= api.KeepsLimitsSince && (s.isLimited() || s.Paused) {
-		r.put(name, &Stack{
-			Paused: s.Paused, Limit: s.Limit, FullAtTick: s.FullAtTick, LastEvent: s.LastEvent,
-		})
+	if !isStack || r.ctx.Version < api.KeepsLimitsSince {
+		return
+	}
+	now := &Stack{Paused: s.Paused, Limit: s.Limit, FullAtTick: s.FullAtTick, LastEvent: s.LastEvent}
+	if r.ctx.Version >= api.KeepsNamesSince {
+		now.Kept = s.Kept
+	}
+	if now.isLimited() || now.Paused || len(now.Kept) > 0 {
+		r.put(name, now)
 	}
 }
 
@@ -289,7 +314,7 @@ func (r redisRules) setDeadline(name string, at uint64, past bool) {
 	case past:
 		r.clear(name)
 	case isKey:
-		r.put(name, &Key{k.Value, r.ctx.Op, at})
+		r.putKey(name, k.Value, at)
 	case isDict:
 		d = new(*d)
 		d.Expires = at
@@ -331,13 +356,13 @@ func (r redisRules) rename(c redis.Rename) execution.Reply {
 		return refuse(execution.RevisionMismatch)
 	case c.From == c.To:
 		return execution.Reply{}
-	case r.isDecision(c.To), c.IfAbsent && r.hasHidden(c.To):
+	case r.isDecision(c.To), c.IfAbsent && r.isInUse(c.To):
 		return refuse(execution.WrongType)
 	case len(r.Stack(r.ctx.Index, c.From).clone().Leases) > 0:
 		return refuse(execution.HasLeases)
 	}
 	if k, isKey := moved.(*Key); isKey {
-		moved = &Key{k.Value, r.ctx.Op, k.Expires}
+		moved = &Key{k.Value, r.ctx.Op, k.Expires, k.IsNative || r.isNativeKey(c.To)}
 	} else if d, isDict := moved.(*Dict); isDict {
 		d = new(*d)
 		d.Revision, moved = r.ctx.Op, d

@@ -11,7 +11,7 @@ import (
 // editBits executes an EditBits or a ReadBits.
 func (r redisRules) editBits(c redis.EditBits, writes bool) (reply execution.Reply) {
 	old, isString := valueOf(r.get(c.Name))
-	if r.get(c.Name) != nil && !isString || writes && (r.isDecision(c.Name) || r.hasHidden(c.Name)) {
+	if r.get(c.Name) != nil && !isString || writes && (r.isDecision(c.Name) || r.isInUse(c.Name)) {
 		return refuse(execution.WrongType)
 	}
 	value, length := bytes.Clone(old), len(old)
@@ -25,7 +25,7 @@ func (r redisRules) editBits(c redis.EditBits, writes bool) (reply execution.Rep
 	if value = value[:length]; writes && r.tooLarge(value) {
 		return refuse(execution.TooLarge)
 	} else if !bytes.Equal(value, old) {
-		r.put(c.Name, &Key{value, r.ctx.Op, expiryOf(r.get(c.Name))})
+		r.putKey(c.Name, value, expiryOf(r.get(c.Name)))
 	}
 	return reply
 }

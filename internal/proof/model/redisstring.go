@@ -50,7 +50,7 @@ func (r redisRules) doToString(argument any) execution.Reply {
 		return reply
 	case native.Decide:
 		was := r.get(c.Name)
-		if r.hasHidden(c.Name) {
+		if r.isInUse(c.Name) {
 			was = r.raw(c.Name)
 		}
 		now, reply := Do(was, c, r.ctx)
@@ -70,7 +70,7 @@ func (r redisRules) set(c redis.SetKey) (reply execution.Reply) {
 	case r.tooLarge(c.Value):
 		return refuse(execution.TooLarge)
 	case r.isDecision(c.Key) && !ifAbsent, c.Get && was != nil && !isString,
-		was == nil && met && (ifAbsent || c.Get) && r.hasHidden(c.Key):
+		was == nil && met && (ifAbsent || c.Get) && r.isInUse(c.Key):
 		return refuse(execution.WrongType)
 	case c.Get && isString:
 		reply.Values = [][]byte{old}
@@ -80,7 +80,7 @@ func (r redisRules) set(c redis.SetKey) (reply execution.Reply) {
 		return reply
 	}
 	if at, past := r.deadline(c.Key, c.Expiry); !past {
-		r.put(c.Key, &Key{c.Value, r.ctx.Op, at})
+		r.putKey(c.Key, c.Value, at)
 	} else if was != nil {
 		r.put(c.Key, nil)
 	}
@@ -95,12 +95,12 @@ func (r redisRules) setAll(c redis.SetKeys) execution.Reply {
 	for _, name := range c.Names() {
 		if c.IfAbsent && r.get(name) != nil {
 			return refuse(execution.RevisionMismatch)
-		} else if r.isDecision(name) || c.IfAbsent && r.hasHidden(name) {
+		} else if r.isDecision(name) || c.IfAbsent && r.isInUse(name) {
 			return refuse(execution.WrongType)
 		}
 	}
 	for i, name := range c.Names() {
-		r.put(name, &Key{Value: c.Values[i], Revision: r.ctx.Op})
+		r.putKey(name, c.Values[i], 0)
 	}
 	return execution.Reply{}
 }
@@ -124,7 +124,7 @@ func (r redisRules) update(name string, change func(*Key) execution.Reply) execu
 	var now Key
 	if k, isKey := r.get(name).(*Key); isKey {
 		now = *k
-	} else if r.get(name) != nil || r.hasHidden(name) {
+	} else if r.get(name) != nil || r.isInUse(name) {
 		return refuse(execution.WrongType)
 	}
 	reply := change(&now)

@@ -71,6 +71,9 @@ type Object struct {
 
 	Empty     bool // it is a container without items, which Redis treats as absent
 	Permanent bool // it is never changed or deleted
+	// IsNative is set for a Key of database 0 that an HTTP operation or an import has written since
+	// the key was created. A Redis command that changes or renames the key keeps the mark.
+	IsNative bool
 	// CopyBytes is how many bytes are copied if the object's name or deadline changes.
 	CopyBytes int
 

@@ -56,18 +56,42 @@ func (k *Keyspace) HasQueuedJobs() bool {
 	return false
 }
 
-// Clear is like Delete, but leaves an empty stack in place of one that has a limit or a pause. That
-// stack keeps both, and its token bucket. To Redis clients, an empty stack does not exist.
+// HasNativeState reports whether the database has a native key (Object.IsNative), or a stack with
+// List.HasSettings. That includes whatever has expired, and awaits its removal.
+func (k *Keyspace) HasNativeState() bool {
+	c := &k.stacks
+	return k.nativeKeys > 0 || c.paused > 0 || c.limiters.Len() > 0 || c.keptTimers.Len() > 0
+}
+
+// HasSettings reports whether the stack has a limit, a pause or kept names. They apply to its
+// future jobs, so they matter even while the stack is empty.
+func (l *List) HasSettings() bool { return l.Limited() || l.Paused() || l.kept != nil }
+
+// Clear is like Delete, but leaves an empty stack in place of one with List.HasSettings. That stack
+// keeps the settings, and its token bucket. To Redis clients, an empty stack does not exist.
 func (e *Editor) Clear(o *Object) {
-	if !e.Rules.DeleteKeepsLimit || o.List == nil || !o.List.Limited() && !o.List.Paused() {
+	if !e.Rules.DeleteKeepsLimit || o.List == nil || !o.List.HasSettings() {
 		e.Delete(o)
 		return
 	}
-	kept := o.List.marks & (limitedMark | pausedMark)
+	marks := o.List.marks & (limitedMark | pausedMark)
 	limiter := e.stacks.limiter(o.List)
+	var names *keptNames
+	if e.Rules.DeleteKeepsNames {
+		names = o.List.kept.fork() // a snapshot or a rollback may still need the deleted list
+	}
 	e.Delete(o)
-	l := e.setMarks(e.CreateStack(o.Name), kept)
+	if marks == 0 && names == nil {
+		return
+	}
+	l := e.setMarks(e.CreateStack(o.Name), marks)
 	if l.Limited() {
 		e.stacks.addLimiter(l, limiter)
+	}
+	if names != nil {
+		e.stacks.editKept(l, func() {
+			l.expand()
+			l.kept = names
+		})
 	}
 }

@@ -63,16 +63,11 @@ func (t *table) write(w *codec.Writer, tag Type) {
 	}
 }
 
-// readRow reads a row from a snapshot. It fails r unless the row begins with the given number of
-// varints.
-func readRow(r *codec.Reader, varints int) (row []byte, ok bool) {
-	row = r.Bytes()
+// hasVarints reports whether a row from a snapshot begins with the given number of varints.
+func hasVarints(row []byte, varints int) bool {
 	head := codec.NewDecoder(row)
 	for range varints {
 		head.Uvarint()
 	}
-	if head.Err() != nil {
-		r.Fail(errContradiction)
-	}
-	return row, head.Err() == nil
+	return head.Err() == nil
 }

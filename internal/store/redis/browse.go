@@ -199,7 +199,7 @@ func previewEntry(encoded string) string {
 	return string(text)
 }
 
-// DeleteObject deletes a name. Unlike DEL, it also ends the limit and the pause of a stack.
+// DeleteObject deletes a name. Unlike DEL, it also ends the limit, pause and kept names of a stack.
 type DeleteObject struct{ Describe }
 
 func deleteObject(x *Execution, ctx *statemachine.Context, c DeleteObject) Reply {

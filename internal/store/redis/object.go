@@ -50,7 +50,7 @@ func StringToChange(x *Execution, name string) (keyspace.Object, execution.Code)
 	switch {
 	case !keyspace.ValidName(name):
 		return o, execution.BadRequest
-	case o.Type != 0 && o.Type != keyspace.Key, HasHidden(x, o.List):
+	case o.Type != 0 && o.Type != keyspace.Key, IsInUse(x, o.List):
 		return o, execution.WrongType
 	}
 	return o, execution.OK
@@ -60,6 +60,13 @@ func StringToChange(x *Execution, name string) (keyspace.Object, execution.Code)
 // k may be nil.
 func HasHidden(x *Execution, k *keyspace.List) bool {
 	return k != nil && (k.Delayed() > 0 || x.Reserved(k.Name()) > 0)
+}
+
+// IsInUse reports whether a stack has state that Redis commands do not see: hidden items, a limit,
+// a pause or kept names. If such a stack is empty, its name looks free, but a command that would
+// only create an absent name must not replace the stack. k may be nil.
+func IsInUse(x *Execution, k *keyspace.List) bool {
+	return HasHidden(x, k) || k != nil && x.Rules.KeepsEmptyQueue && k.HasSettings()
 }
 
 // Expiry describes how a command sets the deadline of a name.

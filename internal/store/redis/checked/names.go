@@ -59,7 +59,11 @@ func (c *Call) Duplicate(source, name []byte, database int, replace bool) bool {
 		return false
 	}
 	to := c.lookUpToReplace(name)
-	c.Require(replace || !redis.HasHidden(x, to.List), execution.WrongType)
+	isInUse := redis.IsInUse(x, to.List)
+	if from.List != nil {
+		isInUse = redis.HasHidden(x, to.List) // the items enter an empty stack, which keeps its settings
+	}
+	c.Require(replace || !isInUse, execution.WrongType)
 	if redis.IsString(&from) {
 		c.PayCopy(len(from.Value))
 		x.ReplaceByKey(&to, bytes.Clone(from.Value), from.Expires) // the value may alias a stored row
