@@ -55,20 +55,16 @@ func formatPassedEntries(groups string, e client.ImportEntries) string {
 		groups, strings.Join(counts, ", "))
 }
 
-// formatPauseWarning returns a warning about the stacks that are not paused after an import,
-// although they were paused before it or in its input. It returns "" if there are none.
-func formatPauseWarning(r *client.ImportReport, mode client.ImportMode) string {
+// formatPauseWarning returns a warning about the stacks whose pause an import with --replace ends,
+// or "" if there are none.
+func formatPauseWarning(r *client.ImportReport) string {
 	if len(r.Unpaused) == 0 {
 		return ""
 	}
 	count := len(r.Unpaused) + int(r.OtherUnpaused)
-	cause := "--merge does not pause %s that the input has as paused"
-	if mode == client.ImportReplace {
-		cause = "--replace ends the pause of %s, which the input lacks"
-	}
-	return fmt.Sprintf("warning: "+cause+": %s\n  Workers take those jobs until you run "+
-		"`drystone pause STACK`.\n", words.Plural(count, "existing stack"),
-		formatObjects(r.Unpaused, count))
+	return fmt.Sprintf("warning: --replace ends the pause of %s, which the input lacks: %s\n"+
+		"  Workers take those jobs until you run `drystone pause STACK`.\n",
+		words.Plural(count, "existing stack"), formatObjects(r.Unpaused, count))
 }
 
 // formatLimitWarning returns a warning about the stacks whose limit an import with --replace
@@ -83,24 +79,27 @@ func formatLimitWarning(r *client.ImportReport) string {
 		words.Plural(count, "existing stack"), formatObjects(r.Unlimited, count))
 }
 
-// formatNameWarnings describes the jobs that a merge adds although their unique names are taken.
-func formatNameWarnings(r *client.ImportResult) (text string) {
+// formatMergeNotes describes the pauses and limits that a merge adds to existing stacks, and the
+// unique jobs that it leaves out.
+func formatMergeNotes(r *client.ImportResult) (text string) {
+	if count := len(r.Paused) + int(r.OtherPaused); count > 0 {
+		text += fmt.Sprintf("note: --merge pauses %s that the input has as paused: %s\n"+
+			"  Workers take no job there until you run `drystone resume STACK`.\n",
+			words.Plural(count, "existing stack"), formatObjects(r.Paused, count))
+	}
+	if count := len(r.Limited) + int(r.OtherLimited); count > 0 {
+		text += fmt.Sprintf("note: --merge sets the input's limit on %s without one: %s\n",
+			words.Plural(count, "existing stack"), formatObjects(r.Limited, count))
+	}
 	if r.NamesTaken > 0 {
-		text = fmt.Sprintf("warning: --merge adds %s whose unique name is taken, so the work may run "+
-			"twice:\n", words.Plural(int(r.NamesTaken), "job"))
+		text += fmt.Sprintf("note: --merge leaves out %s whose unique name is taken by a job that is "+
+			"pending or done:\n", words.Plural(int(r.NamesTaken), "job"))
 		for _, job := range r.FirstNamesTaken {
 			text += fmt.Sprintf("  %q in the stack %q\n", job.Unique, job.Stack)
 		}
 		if more := int(r.NamesTaken) - len(r.FirstNamesTaken); more > 0 {
 			text += fmt.Sprintf("  and %d more\n", more)
 		}
-		text += "  To drop a delayed copy, find its ID with `drystone delayed STACK`, and run\n" +
-			"  `drystone cancel STACK ID`.\n"
-	}
-	if r.NamesUnchecked > 0 {
-		text += fmt.Sprintf("note: %s could not be checked for a taken name: a read failed, or another "+
-			"run\n  had imported that part of the input\n",
-			words.Plural(int(r.NamesUnchecked), "unique job"))
 	}
 	return text
 }

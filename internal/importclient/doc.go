@@ -7,8 +7,8 @@
 //  1. It reads all lines (lines.go), and parses them into parts (parser.go). A part is an object,
 //     or some elements of a large object. The spool sorts the parts by name, in a temporary file if
 //     they are many. Their digest is the input's ID.
-//  2. It sends the parts in batches for a check, which writes nothing (run.go). A merge also looks
-//     for unique jobs whose names are taken (names.go).
+//  2. It sends the parts in batches for a check, which writes nothing (run.go). A merge also makes
+//     sure that it runs no job twice (merge.go).
 //  3. It sends the batches again, as writes. The cluster counts the applied parts under the input's
 //     ID, and a later run with the same input resumes at that position. A dry run instead compares
 //     the values, and estimates the size (forecast.go).

@@ -9,6 +9,8 @@ type importForecast struct {
 	AddedBytes uint64 `json:"added_bytes"`
 	FreedBytes uint64 `json:"freed_bytes"`
 	NowMs      int64  `json:"now_ms"`
+
+	ClusterVersion uint64 `json:"cluster_version"`
 }
 
 // compare sends a batch, including its elements, to the cluster's check, which writes nothing. It
@@ -19,6 +21,7 @@ func (r *importRun) compare(action string, b *importBatch) (reply importReply, _
 	}
 	if reply.Report != nil {
 		r.result.addGroups(reply.Report)
+		r.result.addDuplicates(reply.Report)
 	}
 	r.noteDiffering(b, reply.Differing)
 	return reply, nil

@@ -20,8 +20,9 @@ type Cluster interface {
 	ID() string
 	// Quota returns the size of the data and its quota in bytes. A quota of 0 means no limit.
 	Quota(ctx context.Context) (used, quota uint64, err error)
-	// LookUpName returns the state of a job's unique name. It is called concurrently.
-	LookUpName(ctx context.Context, job Job) (NameState, error)
+	// IsNameTaken reports whether a job with the same unique name is still to run, or is done and
+	// keeps the name. It is called concurrently.
+	IsNameTaken(ctx context.Context, job Job) (bool, error)
 	// ExportStack writes an export of a stack in database 0 to w, with its details.
 	ExportStack(ctx context.Context, w io.Writer, stack string) error
 }
@@ -92,13 +93,15 @@ type Result struct {
 type Error struct {
 	Line   uint64 // from 1; 0 if it concerns no line
 	Detail string
-	Err    error // ErrExists, ErrForbidden, the error of the reader or of a file, or nil
+	Err    error // one of the values below, the error of the reader or of a file, or nil
 }
 
 // The values of Error.Err for a name that cannot be imported.
 var (
 	ErrExists    = errors.New("the name exists")
 	ErrForbidden = errors.New("the name is outside the token's prefix")
+
+	ErrAlreadyImported = errors.New("the input was imported before")
 )
 
 // Error returns the line and the cause.

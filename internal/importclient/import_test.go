@@ -1,6 +1,7 @@
 package importclient_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +44,8 @@ type importNode struct {
 	after func(*http.Request) error
 	// before is called for every request. A response that it returns replaces the node's.
 	before func(*http.Request) *http.Response
+	// isHeld makes the node's checks report cluster version 16.
+	isHeld bool
 }
 
 func newImportNode(t *testing.T) *importNode {
@@ -68,6 +72,14 @@ func (n *importNode) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
+	if err == nil && n.isHeld && r.URL.Path == "/v1/import/check" {
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		version := regexp.MustCompile(`"cluster_version":\d+`)
+		body = version.ReplaceAll(body, []byte(`"cluster_version":16`))
+		response.Body = io.NopCloser(bytes.NewReader(body))
+		return response, err
+	}
 	return response, err
 }
 
@@ -79,6 +91,15 @@ func (n *importNode) mustImport(text string, o client.ImportOptions) client.Impo
 	}
 	r.Acknowledge()
 	return r
+}
+
+// wantRefused checks that an import fails before its first write, with an error that contains want.
+func (n *importNode) wantRefused(text string, o client.ImportOptions, want string) {
+	n.t.Helper()
+	r, err := n.Import(n.t.Context(), strings.NewReader(text), o)
+	if err == nil || !strings.Contains(err.Error(), want) || r.Partial {
+		n.t.Errorf("%+v, %v, want an error with %q", r, err, want)
+	}
 }
 
 // interrupt ends an import between the commit of a batch and its reply, and returns that request.
@@ -283,7 +304,10 @@ func TestImportResumesAfterEachBatch(t *testing.T) {
 				t.Errorf("%s: a late batch gets %s", e.Name, body)
 			}
 			response.Body.Close()
-			o.Mode = client.ImportMerge // after an acknowledged import, the next one is new
+			o.Mode = client.ImportMerge
+			n.wantRefused(e.line(), o, "imported before")
+			n.wantItems(e.Name, e.Items)
+			o.Restart = true
 			n.mustImport(e.line(), o)
 			n.wantItems(e.Name, slices.Repeat(e.Items, 2))
 		}

@@ -1,21 +1,25 @@
 package importclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
+	"fmt"
 	"hash/maphash"
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/drystone-store/drystone/internal/base/codec"
 )
 
-// A merge adds a job even if its unique name is taken. This file finds such jobs. It must do so
-// before the first write, because afterwards the imported jobs themselves would hold the names.
+// Below safeMergesSince, a merge adds a job even if its unique name is taken. This file finds such
+// a job, so that the merge can be refused. It must do so before the first write, because afterwards
+// the imported jobs themselves would hold the names. It misses a job that is pushed meanwhile.
 
 const (
 	// maxNameLookups bounds the requests that look up a single unique name. The input's first
@@ -36,23 +40,12 @@ const (
 	concurrentNameLookups = 32
 
 	// nameReadTimeout limits a lookup, and the wait for an export to begin. The first failure ends all
-	// reads, so it delays the import only once.
+	// reads.
 	nameReadTimeout = 10 * time.Second
 )
 
 // Job identifies a unique job of an import.
 type Job struct{ Stack, Unique string }
-
-// NameState is what a stack holds under a unique name.
-type NameState int
-
-// The states of a unique name.
-const (
-	NameIsFree NameState = iota
-	NameHasJob           // a job with the name is waiting, delayed or reserved
-	NameIsKept           // the job has ended, and the stack keeps its name
-	NameIsDead           // the job is a dead letter, and the stack may still keep its name
-)
 
 // uniqueJobs yields the name of each unique job in a part. It skips the other Redis databases, in
 // which no push checks a name.
@@ -83,11 +76,10 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 	}
 }
 
-// checkNames counts the jobs of a merge whose unique names are taken. It returns an error only if
-// it cannot go through the input. If a read from the cluster fails, the remaining names count as
-// unchecked.
+// checkNames returns an error if a job of a merge has a unique name that is taken, or if the names
+// cannot be read.
 func (r *importRun) checkNames() error {
-	if r.options.Mode != Merge || r.input.uniqueJobs == 0 {
+	if r.input.uniqueJobs == 0 {
 		return nil
 	}
 	c := nameCheck{run: r, seed: maphash.MakeSeed()}
@@ -97,31 +89,32 @@ func (r *importRun) checkNames() error {
 		position++
 		if !p.continues {
 			expired := p.expiresAt > 0 && p.expiresAt <= r.clock.now()
-			skipsObject = p.of != typeStack || expired || !r.mayExist(p.object())
-			c.beginStack(string(p.name), position <= r.last.Position)
+			c.beginStack(string(p.name))
+			skipsObject = p.of != typeStack || expired || !r.mayExist(p.object()) ||
+				strings.HasSuffix(c.stack, ".dead")
 		}
-		if skipsObject {
+		if skipsObject || position <= r.last.Position {
 			return nil
 		}
 		for name := range p.uniqueJobs {
-			if position <= r.last.Position || c.failed {
-				r.result.NamesUnchecked++
-			} else {
-				c.add(name)
-			}
+			c.add(name)
 		}
 		r.options.Progress("checking names", position, r.input.parts)
-		return nil
+		return c.err
 	})
+	if err != nil {
+		return err
+	}
 	c.checkPending()
 	c.flush()
 	r.options.Progress("checking names", r.input.parts, r.input.parts)
-	if r.result.NamesTaken > 0 && !c.failed && r.isOvertaken() {
-		r.result.NamesUnchecked += r.result.NamesTaken
-		r.result.NamesTaken = 0
-		r.result.FirstNamesTaken = nil
+	if c.err != nil || c.taken == 0 || r.isOvertaken() {
+		return c.err
 	}
-	return err
+	return &Error{Detail: fmt.Sprintf("the input has jobs whose unique names are taken (%d, the "+
+		"first is %q in the stack %q), and a merge would run them twice below cluster version %d: "+
+		"remove them from the input, or finish the cluster's upgrade", c.taken, c.firstTaken.Unique,
+		c.firstTaken.Stack, safeMergesSince)}
 }
 
 // mayExist reports whether a stack may exist in the cluster. It returns false if the earlier check
@@ -147,41 +140,36 @@ type nameCheck struct {
 	seed    maphash.Seed
 	lookups []nameLookup // not sent yet
 	jobs    int          // how many names were passed to add so far
-	failed  bool
+	err     error        // of the first read that failed
+
+	taken      int
+	firstTaken Job
 
 	exportsFrom int // no export is tried while jobs is below this
 
 	stack string
 	// pending holds the stack's unchecked names. Their number decides between lookups and an export.
 	pending []nameLookup
-	// resumed is set if an earlier run has imported a part of the stack. An export lists a stack's
-	// kept names before its jobs, so a kept name without a job may have come from that run. Such a
-	// name counts as unchecked.
-	resumed bool
-	// exported is the stack of the last export. jobNames and keptNames are the sorted hashes of its
-	// names.
-	exported            string
-	jobNames, keptNames []uint64
+	// exported is the stack of the last export, and takenNames has the sorted hashes of its names.
+	exported   string
+	takenNames []uint64
 }
 
 type nameLookup struct {
 	Job
-	resumed bool // see nameCheck
-
-	state NameState
-	err   error
+	isTaken bool
+	err     error
 }
 
-func (c *nameCheck) beginStack(name string, resumed bool) {
+func (c *nameCheck) beginStack(name string) {
 	c.checkPending()
-	c.resumed = resumed
 	c.stack = name
 }
 
 // add queues the unique name of the current stack's next job to be checked.
 func (c *nameCheck) add(name []byte) {
 	c.jobs++
-	l := nameLookup{Job: Job{c.stack, string(name)}, resumed: c.resumed}
+	l := nameLookup{Job: Job{c.stack, string(name)}}
 	c.pending = append(c.pending, l)
 	if c.jobs <= maxNameLookups || len(c.pending) > maxNameLookups {
 		c.checkPending()
@@ -200,7 +188,7 @@ func (c *nameCheck) checkPending() {
 		c.tryExport()
 	}
 	for _, l := range c.pending {
-		if c.failed || c.exported == l.Stack {
+		if c.err != nil || c.exported == l.Stack {
 			c.compareWithExport(l)
 			continue
 		}
@@ -214,7 +202,7 @@ func (c *nameCheck) checkPending() {
 
 // tryExport reads the names of the stack, unless that costs more than the pending lookups.
 func (c *nameCheck) tryExport() {
-	if c.failed || c.exported == c.stack {
+	if c.err != nil || c.exported == c.stack {
 		return
 	}
 	err := c.readExisting(c.stack, int64(len(c.pending))*lookupBytes)
@@ -228,24 +216,14 @@ func (c *nameCheck) tryExport() {
 
 // loadExport reads the names of a stack, unless they are loaded or a read has failed.
 func (c *nameCheck) loadExport(stack string) {
-	if !c.failed && c.exported != stack {
-		c.failed = c.readExisting(stack, math.MaxInt64) != nil
+	if c.err == nil && c.exported != stack {
+		c.err = c.readExisting(stack, math.MaxInt64)
 	}
 }
 
 // compareWithExport looks for l's unique name in an export of its stack, and records the result.
 func (c *nameCheck) compareWithExport(l nameLookup) {
-	c.loadExport(l.Stack)
-	if c.failed {
-		c.run.result.NamesUnchecked++
-		return
-	}
-	hash := maphash.String(c.seed, l.Unique)
-	if _, hasJob := slices.BinarySearch(c.jobNames, hash); hasJob {
-		l.state = NameHasJob
-	} else if _, isKept := slices.BinarySearch(c.keptNames, hash); isKept {
-		l.state = NameIsKept
-	}
+	_, l.isTaken = slices.BinarySearch(c.takenNames, maphash.String(c.seed, l.Unique))
 	c.record(l)
 }
 
@@ -256,41 +234,28 @@ func (c *nameCheck) flush() {
 	var running sync.WaitGroup
 	for i := range c.lookups {
 		l := &c.lookups[i]
-		running.Go(func() { l.state, l.err = c.run.cluster.LookUpName(ctx, l.Job) })
+		running.Go(func() { l.isTaken, l.err = c.run.cluster.IsNameTaken(ctx, l.Job) })
 	}
 	running.Wait()
 	for _, l := range c.lookups {
-		if l.state == NameIsDead { // only an export shows whether the name is still kept
-			c.compareWithExport(l)
-		} else {
-			c.record(l)
-		}
+		c.record(l)
 	}
 	c.lookups = c.lookups[:0]
 }
 
 func (c *nameCheck) record(l nameLookup) {
-	sum := &c.run.result
-	switch {
-	case l.err != nil:
-		c.failed = true
-		sum.NamesUnchecked++
-	case l.state == NameHasJob, l.state == NameIsKept && !l.resumed:
-		sum.NamesTaken++
-		if len(sum.FirstNamesTaken) < maxImportNames {
-			sum.FirstNamesTaken = append(sum.FirstNamesTaken, l.Job)
-		}
-	case l.state == NameIsKept:
-		sum.NamesUnchecked++
+	c.err = cmp.Or(c.err, l.err)
+	if l.isTaken {
+		c.taken++
+		c.firstTaken = cmp.Or(c.firstTaken, l.Job)
 	}
 }
 
-// readExisting fills jobNames and keptNames from an export of a stack, and sets exported. It
-// abandons an export that reaches maxBytes, without an error.
+// readExisting fills takenNames from an export of a stack, and sets exported. It abandons
+// an export that reaches maxBytes, without an error.
 func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 	c.exported = ""
-	c.jobNames = nil
-	c.keptNames = nil
+	c.takenNames = nil
 	var exporting sync.WaitGroup
 	defer exporting.Wait()
 	ctx, cancel := context.WithCancel(c.run.ctx)
@@ -299,7 +264,10 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 	from, to := io.Pipe()
 	defer from.Close()
 	exporting.Go(func() { to.CloseWithError(c.run.cluster.ExportStack(ctx, to, stack)) })
-	type named struct{ Name string }
+	type named struct {
+		Name string
+		Done bool
+	}
 	limited := &io.LimitedReader{R: from, N: maxBytes}
 	for lines := jsontext.NewDecoder(limited, syntaxOnly); ; {
 		var line struct {
@@ -313,8 +281,7 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 		}
 		if err == io.EOF {
 			c.exported = stack
-			slices.Sort(c.jobNames)
-			slices.Sort(c.keptNames)
+			slices.Sort(c.takenNames)
 			return nil
 		} else if err != nil {
 			return err
@@ -324,11 +291,13 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 		}
 		for _, job := range line.Unique {
 			if job.Name != "" {
-				c.jobNames = append(c.jobNames, maphash.String(c.seed, job.Name))
+				c.takenNames = append(c.takenNames, maphash.String(c.seed, job.Name))
 			}
 		}
 		for _, kept := range line.Kept {
-			c.keptNames = append(c.keptNames, maphash.String(c.seed, kept.Name))
+			if kept.Done {
+				c.takenNames = append(c.takenNames, maphash.String(c.seed, kept.Name))
+			}
 		}
 	}
 }

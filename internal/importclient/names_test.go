@@ -1,6 +1,7 @@
 package importclient_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -54,9 +55,10 @@ func TestImportNamesTaken(t *testing.T) {
 		`"delayed":[{"value":"v","delay_ms":9e6,"unique":{"name":"delayed"}}],` +
 		`"kept":[{"name":"kept","ttl_ms":9e6}]}
 {"type":"stack","name":"s","db":1,"items":["v"],"unique":[{"name":"waiting"}]}
+{"type":"stack","name":"s.dead","items":["v"],"unique":[{"name":"dead"}]}
 {"type":"stack","name":"absent","items":["v"],"unique":[{"name":"waiting"}]}`
 	var want []client.ImportJob
-	for _, name := range []string{"waiting", "reserved", "kept", "dead kept", "delayed"} {
+	for _, name := range []string{"waiting", "reserved", "kept", "delayed"} {
 		want = append(want, client.ImportJob{Stack: "s", Unique: name})
 	}
 	for name, others := range map[string]int{"lookups": 0, "both": 254, "export": 5000} {
@@ -69,18 +71,27 @@ func TestImportNamesTaken(t *testing.T) {
 			n.pushUnique("delayed", client.UniqueOptions{Delay: time.Hour})
 			o := client.ImportOptions{Mode: client.ImportMerge}
 			n.mustImport(`
-{"type":"stack","name":"s","kept":[{"name":"kept","ttl_ms":9e6},{"name":"dead kept","ttl_ms":9e6}]}
+{"type":"stack","name":"s","kept":[{"name":"kept","ttl_ms":9e6,"done":true}]}
+{"type":"stack","name":"s","kept":[{"name":"dead kept","ttl_ms":9e6}]}
 {"type":"stack","name":"s.dead","items":["v","v"],"unique":[{"name":"dead"},{"name":"dead kept"}]}
 `, o)
 			reads := n.countNameReads("")
+			text := uniqueJobLines(others) + jobs
+			n.isHeld = true
+			n.wantRefused(text, o, `taken (4, the first is "waiting" in the stack "s")`)
+			if got := reads.Swap(0); got > 600 { // a slow read may be hedged
+				t.Errorf("%d reads", got)
+			}
+			n.isHeld = false
 			for _, o.DryRun = range []bool{true, false} {
-				r := n.mustImport(uniqueJobLines(others)+jobs, o)
-				if r.NamesTaken != 5 || r.NamesUnchecked != 0 || !slices.Equal(r.FirstNamesTaken, want) {
-					t.Errorf("%+v", r)
+				r := n.mustImport(text, o)
+				if r.NamesTaken != 4 || !slices.Equal(r.FirstNamesTaken, want) || reads.Load() > 0 {
+					t.Errorf("%+v after %d reads", r, reads.Load())
 				}
-				if got := reads.Swap(0); got > 600 { // a slow read may be hedged
-					t.Errorf("%d reads", got)
-				}
+			}
+			size, err := n.Size(t.Context(), "s", client.ReadOptions{})
+			if size != uint64(others)+4 { // waiting, the job without a name, dead and dead kept
+				t.Errorf("%d jobs, %v", size, err)
 			}
 		})
 	}
@@ -88,8 +99,9 @@ func TestImportNamesTaken(t *testing.T) {
 
 func TestImportNamesWithoutReads(t *testing.T) {
 	n := newImportNode(t)
+	n.isHeld = true
 	reads := n.countNameReads("")
-	merge := client.ImportOptions{Mode: client.ImportMerge}
+
 	n.mustImport(uniqueJobLines(1), merge) // the stack is new
 	n.mustImport(uniqueJobLines(1), client.ImportOptions{Mode: client.ImportReplace})
 	n.mustImport(uniqueJobLines(1), client.ImportOptions{Mode: client.ImportSkipExisting})
@@ -101,44 +113,54 @@ func TestImportNamesWithoutReads(t *testing.T) {
 }
 
 func TestImportNamesAfterFailedRead(t *testing.T) {
-	for path, taken := range map[string]uint64{"/v1/stacks/s/job": 0, "/v1/export": 256} {
+	for _, path := range []string{"/v1/stacks/s/job", "/v1/export"} {
 		t.Run(path, func(t *testing.T) {
 			n := newImportNode(t)
+			n.isHeld = true
 			n.countNameReads(path)
-			n.mustImport(uniqueJobLines(600), client.ImportOptions{})
-			r := n.mustImport(uniqueJobLines(600), client.ImportOptions{Mode: client.ImportMerge})
-			size, err := n.Size(t.Context(), "s", client.ReadOptions{})
-			if r.NamesTaken != taken || r.NamesUnchecked != 600-taken || size != 1200 {
-				t.Errorf("%+v leaves %d jobs, %v", r, size, err)
+			n.pushUnique("other", client.UniqueOptions{})
+			text := strings.NewReader(uniqueJobLines(600))
+			_, err := n.Import(t.Context(), text, client.ImportOptions{Mode: client.ImportMerge})
+			if !errors.Is(err, client.ErrForbidden) {
+				t.Error(err)
 			}
+			n.before = nil
+			n.wantItems("s", []string{"new"})
 		})
 	}
 }
 
 func TestImportNamesAfterResuming(t *testing.T) {
 	n := newImportNode(t)
-	n.pushUnique("job4199", client.UniqueOptions{})
+	n.pushUnique("job0", client.UniqueOptions{})
 	o := client.ImportOptions{Mode: client.ImportMerge}
-	n.interrupt(uniqueJobLines(4200), o, 1)
-	if r := n.mustImport(uniqueJobLines(4200), o); r.NamesTaken != 1 || r.NamesUnchecked != 4096 {
-		t.Errorf("%+v", r)
+	text := uniqueJobLines(4200) + uniqueJobLines(2)
+	n.interrupt(text, o, 1)
+	n.pushUnique("job4199", client.UniqueOptions{Keep: time.Hour})
+	r := n.mustImport(text, o)
+	want := []client.ImportJob{
+		{Stack: "s", Unique: "job0"}, {Stack: "s", Unique: "job4199"}, {Stack: "s", Unique: "job0"},
+	}
+	size, err := n.Size(t.Context(), "s", client.ReadOptions{})
+	if r.NamesTaken != 3 || !slices.Equal(r.FirstNamesTaken, want) || size != 4201 { // job1 twice
+		t.Errorf("%+v leaves %d jobs, %v", r, size, err)
 	}
 }
 
 func TestImportNamesIgnoresItsOwnKeptNames(t *testing.T) {
 	n := newImportNode(t)
-	n.pushUnique("job299", client.UniqueOptions{})
+	n.isHeld = true
 	const kept = `{"type":"stack","name":"s","kept":[{"name":"job%d","ttl_ms":9e6}]}` + "\n"
 	text := repeatNumbered(4096, kept) + uniqueJobLines(300)
 	o := client.ImportOptions{Mode: client.ImportMerge}
 	n.interrupt(text, o, 1)
-	if r := n.mustImport(text, o); r.NamesTaken != 1 || r.NamesUnchecked != 299 {
-		t.Errorf("%+v", r)
-	}
+	n.mustImport(text, o)
+	n.wantItems("s", slices.Repeat([]string{"v"}, 300))
 }
 
 func TestImportNamesBesideAnotherRun(t *testing.T) {
 	n := newImportNode(t)
+	n.isHeld = true
 	n.pushUnique("other", client.UniqueOptions{})
 	text := uniqueJobLines(4200)
 	overtaken := false
@@ -148,10 +170,8 @@ func TestImportNamesBesideAnotherRun(t *testing.T) {
 			n.interrupt(text, client.ImportOptions{Mode: client.ImportMerge}, 1)
 		}
 	}
-	r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, Progress: overtake})
-	if r.NamesTaken != 0 || r.NamesUnchecked != 4096 {
-		t.Errorf("%+v", r)
-	}
+	n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, Progress: overtake})
+	n.wantItems("s", append([]string{"new"}, slices.Repeat([]string{"v"}, 4200)...))
 }
 
 func TestImportNamesOfSeveralStacks(t *testing.T) {
@@ -159,9 +179,12 @@ func TestImportNamesOfSeveralStacks(t *testing.T) {
 	second := strings.NewReplacer(`"name":"s"`, `"name":"t"`, "job", "task")
 	text := uniqueJobLines(300) + second.Replace(uniqueJobLines(300))
 	n.mustImport(text, client.ImportOptions{})
-	if r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge}); r.NamesTaken != 600 {
+	o := client.ImportOptions{Mode: client.ImportMerge, Restart: true}
+	if r := n.mustImport(text, o); r.NamesTaken != 600 || len(r.FirstNamesTaken) != 10 {
 		t.Errorf("%+v", r)
 	}
+	n.isHeld = true
+	n.wantRefused(text, o, "taken (600,")
 }
 
 // Each row begins with a stack of 256 names, which are looked up singly.
@@ -207,10 +230,9 @@ func TestImportNamesOfManyStacks(t *testing.T) {
 				}
 				return refuse(r)
 			}
-			r := n.mustImport(text, client.ImportOptions{Mode: client.ImportMerge, DryRun: true})
-			if int(r.NamesTaken) != 256+c.stacks*c.jobs || r.NamesUnchecked > 0 {
-				t.Errorf("%+v", r)
-			}
+			n.isHeld = true
+			n.wantRefused(text, client.ImportOptions{Mode: client.ImportMerge, Restart: true},
+				fmt.Sprintf("taken (%d,", 256+c.stacks*c.jobs))
 			if int(exports.Load()) != c.exports || int(lookups.Load()) != c.lookups {
 				t.Errorf("%d exports and %d lookups", exports.Load(), lookups.Load())
 			}

@@ -14,6 +14,10 @@ type Report struct {
 	OtherUnpaused    uint64
 	Unlimited        []Object
 	OtherUnlimited   uint64
+	Paused           []Object
+	OtherPaused      uint64
+	Limited          []Object
+	OtherLimited     uint64
 }
 
 // Group is a consumer group whose stream got imported entries at or below the group's position.
@@ -41,11 +45,18 @@ type nodeReport struct {
 	OtherUnpaused  uint64 `json:"other_unpaused"`
 	Unlimited      []nodeReportRow
 	OtherUnlimited uint64 `json:"other_unlimited"`
+
+	Paused          []nodeReportRow
+	OtherPaused     uint64 `json:"other_paused"`
+	Limited         []nodeReportRow
+	OtherLimited    uint64 `json:"other_limited"`
+	Duplicates      []nodeReportRow
+	OtherDuplicates uint64 `json:"other_duplicates"`
 }
 
 type nodeReportRow struct {
-	DB          int
-	Name, Group []byte
+	DB                  int
+	Name, Group, Unique []byte
 	Entries
 }
 
@@ -71,6 +82,17 @@ func (r *Report) addGroups(more *nodeReport) {
 func (r *Report) addStacks(more *nodeReport) {
 	r.OtherUnpaused += more.OtherUnpaused + addReportRows(&r.Unpaused, more.Unpaused)
 	r.OtherUnlimited += more.OtherUnlimited + addReportRows(&r.Unlimited, more.Unlimited)
+	r.OtherPaused += more.OtherPaused + addReportRows(&r.Paused, more.Paused)
+	r.OtherLimited += more.OtherLimited + addReportRows(&r.Limited, more.Limited)
+}
+
+func (r *Result) addDuplicates(more *nodeReport) {
+	r.NamesTaken += uint64(len(more.Duplicates)) + more.OtherDuplicates
+	for _, row := range more.Duplicates {
+		if len(r.FirstNamesTaken) < maxImportNames {
+			r.FirstNamesTaken = append(r.FirstNamesTaken, Job{string(row.Name), string(row.Unique)})
+		}
+	}
 }
 
 // addReportRows appends rows to a list until it is full, and returns how many it has left out.

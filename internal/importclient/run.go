@@ -34,6 +34,7 @@ type importRun struct {
 	clock   importClock
 
 	lastDiffering Object // the object last counted in Differing, to count it only once
+	isRepeated    bool   // the run merges an input that was imported before; see checkRepetition
 }
 
 type importReply struct {
@@ -88,10 +89,11 @@ func (r *importRun) do() error {
 		err = r.eachBatch("checking", (*importPart).strip, r.check)
 	}
 	if err == nil {
-		err = r.checkNames()
+		err = r.checkMerge()
 	}
-	if err == nil && r.options.DryRun {
-		err = r.forecast()
+	// The dry run of a refused second merge still lists the values that differ.
+	if e, _ := err.(*Error); r.options.DryRun && (err == nil || e != nil && e.Err == ErrAlreadyImported) {
+		err = cmp.Or(r.forecast(), err)
 	} else if err == nil {
 		err = r.writeAll()
 	}
@@ -157,6 +159,13 @@ func (r *importRun) writeAll() error {
 			return err
 		}
 		r.input.byName = r.input.byName && r.last.Position > 0
+	}
+	// The input's stacks were deleted after its last import. Make the cluster forget that import, or
+	// it would refuse a stack that a producer creates from now on, in the middle of this run.
+	if r.isRepeated && r.last.Position == 0 {
+		if err := r.send(importPath, "restart", &importBatch{}); err != nil {
+			return err
+		}
 	}
 	if err := r.eachBatch("importing", r.addBacklogs, r.write); err != nil {
 		return err
@@ -317,6 +326,9 @@ func (r *importRun) send(path, action string, b *importBatch) error {
 			r.result.Report = Report{}
 			r.result.addGroups(r.last.Report)
 			r.result.addStacks(r.last.Report)
+			r.result.NamesTaken = 0
+			r.result.FirstNamesTaken = nil
+			r.result.addDuplicates(r.last.Report)
 		}
 	}
 	if r.last.Finished && r.input.id != "" {

@@ -160,6 +160,10 @@ func replyError(
 		execution.Refused:
 		return gateway.NewError(gateway.CodeBadRequest, "The Redis command had no effect: it was too "+
 			"costly, its index or pivot was not in the list, or its list had reserved items.")
+	case execution.AlreadyImported:
+		return gateway.Errorf(gateway.CodeBadRequest, "This input was imported before, so a merge "+
+			"would add its jobs to the stack %s a second time.", words.Quote(name)).
+			Advise("To add the jobs again, restart the import (--restart, or action=restart).")
 	case execution.TooLarge:
 		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
 	}

@@ -40,9 +40,9 @@ import (
 //   - now_ms: the node's wall clock.
 //
 // The field report lists the consumer groups that have already read past some of the imported
-// entries, and the stacks that the import leaves without their pause or their limit. Their names
-// are in base64. The report of /v1/import/check covers only the batch that was checked. The report
-// of /v1/import covers all batches so far.
+// entries, the stacks whose pause or limit the import changes, and the unique jobs that a merge
+// leaves out. Their names are in base64. The report of /v1/import/check covers only the batch that
+// was checked. The report of /v1/import covers all batches so far.
 
 // These are the names that the HTTP API uses for the modes, actions and outcomes of package
 // importer, indexed by their values.
@@ -60,7 +60,8 @@ var importParameters = []openapi.Parameter{
 		Description: "What to do with a name that exists."},
 	{Name: "action", In: "query", Schema: openapi.Schema{Enum: importActions},
 		Description: "Apply the parts, or remove the progress to finish or to start over. With " +
-			"finish, a check estimates the size of the parts."},
+			"finish, a check estimates the size of the parts. A merge of an input that was imported " +
+			"before adds jobs to an existing stack only after restart."},
 	{Name: "from", In: "query", Schema: openapi.SchemaRef("Count"),
 		Description: "How many parts precede this batch."},
 	{Name: "since", In: "query", Schema: openapi.SchemaRef("Count"),
@@ -176,7 +177,8 @@ func describeImport(d *openapi.Document) {
 	result.Properties.Set("changed", numbers)
 	result.Properties.Set("differing", numbers)
 	result.Properties.Set("report", openapi.Schema{Type: "object", Description: "The consumer " +
-		"groups that get entries below their position, and the stacks that lack their pause."})
+		"groups that get entries below their position, the stacks whose pause or limit changes, " +
+		"and the unique jobs that a merge leaves out."})
 	result.Properties.Set("finished", booleanSchema)
 	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
 	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})

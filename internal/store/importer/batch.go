@@ -51,7 +51,9 @@ const (
 	// Batch.From parts are applied. In a Check, it instead requests the size estimates of the
 	// Forecast.
 	Finish
-	Restart // deletes the stored progress, unless it has changed after the op Batch.Since
+	// Restart deletes the stored progress, unless it has changed after the op Batch.Since. In the mode
+	// Merge it also forgets a finished import, so that the input's jobs can be added again.
+	Restart
 )
 
 // IDBytes is the length of a Batch.ID.
@@ -131,6 +133,9 @@ type Progress struct {
 	// stored because the next part may continue that object.
 	last    Outcome
 	expires uint64
+	// stackOp is ownJobs.stackOp for that object if it is a stack of a merge, and otherwise 0. Only
+	// storedProgress encodes it.
+	stackOp uint64
 }
 
 // Record encodes or decodes the progress.

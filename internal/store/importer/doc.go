@@ -104,4 +104,12 @@
 // then has the bit 0x10. These fields come after the unique name and before the Unix time: the
 // group's name (bytes), its concurrency (v), whether the job is a retry, and whether it is parked
 // (bool each). A parked job has no delay. Each job with a group uses up one op.
+//
+// Cluster version 17 adds these encodings:
+//
+//   - the report: a codec.Record.Optional has three lists, each followed by the count of its other
+//     rows: the stacks that a merge has paused, the stacks that it has limited, and the unique jobs
+//     that it has left out, each with its stack and its name (bytes each).
+//   - the stored progress: if the last part was a stack's part of a merge, the progress ends with the
+//     op of the batch that had the stack's first part (v).
 package importer

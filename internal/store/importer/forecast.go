@@ -85,6 +85,8 @@ func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed u
 			freed += o.Bytes
 		case outcome == Merged && p.of.IsDict():
 			p.dropExisting(x.Dict(p.of, o.Name))
+		case outcome == Merged:
+			p.dropDuplicates(x, noOwnJobs, &Report{})
 		}
 		scratch.Select(int(p.database))
 		if o = scratch.Find(o.Name); o.Type == 0 || o.Type == p.of && !p.isString() {

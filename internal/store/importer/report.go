@@ -3,12 +3,16 @@ package importer
 import (
 	"github.com/drystone-store/drystone/internal/base/codec"
 	"github.com/drystone-store/drystone/internal/store/keyspace"
+	"github.com/drystone-store/drystone/internal/store/rules"
 )
 
 // The lists of a Report are bounded in bytes, because the report is stored with the import's
 // progress, which the quota does not limit. The size of a row is the length of its names plus
 // reportRowBytes.
 const maxGroupRowsBytes, maxStackRowsBytes, reportRowBytes = 2048, 1024, 12
+
+// maxJobRows and maxJobRowsBytes bound Report.Duplicates.
+const maxJobRows, maxJobRowsBytes = 10, 2048
 
 // Report lists the effects of an import on workers that an operator might not expect. The report of
 // a Check covers only the checked batch. A Write returns a report from cluster version
@@ -21,15 +25,25 @@ type Report struct {
 	// of Hidden entries may then be too low.
 	Incomplete bool `json:"incomplete"`
 
-	// Unpaused lists the stacks that unexpectedly are not paused after the import. Either a merge has
-	// ignored the pause in the input, or the import has replaced a paused stack with one that is not
-	// paused.
+	// Unpaused lists the stacks that unexpectedly are not paused after the import. The import has
+	// replaced a paused stack with one that is not paused, or a merge without Rules.MergePauses has
+	// ignored the pause in the input.
 	Unpaused      []ObjectName `json:"unpaused,omitempty"`
 	OtherUnpaused uint64       `json:"other_unpaused"`
 
 	// Unlimited has the replaced stacks that had a limit, and have none in the input.
 	Unlimited      []ObjectName `json:"unlimited,omitempty"`
 	OtherUnlimited uint64       `json:"other_unlimited,omitempty"`
+
+	// Paused and Limited list the existing stacks to which a merge adds the input's pause or limit.
+	Paused       []ObjectName `json:"paused,omitempty"`
+	OtherPaused  uint64       `json:"other_paused,omitempty"`
+	Limited      []ObjectName `json:"limited,omitempty"`
+	OtherLimited uint64       `json:"other_limited,omitempty"`
+
+	// Duplicates lists the unique jobs that a merge leaves out.
+	Duplicates      []JobRow `json:"duplicates,omitempty"`
+	OtherDuplicates uint64   `json:"other_duplicates,omitempty"`
 
 	visits int // the visits to consumer groups in this batch; see maxGroupVisits
 }
@@ -45,10 +59,46 @@ func (t *Report) Record(r *codec.Record) {
 		codec.List(r, &t.Unlimited)
 		r.Uvarint(&t.OtherUnlimited)
 	})
+	r.Optional(t.hasMergeRows, func() {
+		codec.List(r, &t.Paused)
+		r.Uvarint(&t.OtherPaused)
+		codec.List(r, &t.Limited)
+		r.Uvarint(&t.OtherLimited)
+		codec.List(r, &t.Duplicates)
+		r.Uvarint(&t.OtherDuplicates)
+	})
 }
 
 func (t *Report) isSet() bool {
-	return len(t.Groups)+len(t.Unpaused)+len(t.Unlimited) > 0 || t.Incomplete
+	return len(t.Groups)+len(t.Unpaused)+len(t.Unlimited) > 0 || t.Incomplete || t.hasMergeRows()
+}
+
+func (t *Report) hasMergeRows() bool { return len(t.Paused)+len(t.Limited)+len(t.Duplicates) > 0 }
+
+// JobRow identifies a unique job in database 0.
+type JobRow struct {
+	Stack  []byte `json:"name"`
+	Unique []byte `json:"unique"`
+}
+
+// Record encodes or decodes the row.
+func (j *JobRow) Record(r *codec.Record) {
+	r.Bytes(&j.Stack)
+	r.Bytes(&j.Unique)
+}
+
+// addDuplicate adds a job of p's stack to Duplicates, or counts it in OtherDuplicates if the list
+// is full.
+func (t *Report) addDuplicate(p *part, unique string) {
+	size := reportRowBytes + len(p.name) + len(unique)
+	for _, job := range t.Duplicates {
+		size += reportRowBytes + len(job.Stack) + len(job.Unique)
+	}
+	if len(t.Duplicates) == maxJobRows || size > maxJobRowsBytes {
+		t.OtherDuplicates++
+		return
+	}
+	t.Duplicates = append(t.Duplicates, JobRow{p.name, []byte(unique)})
 }
 
 // ObjectName identifies an object.
@@ -122,14 +172,20 @@ func (t *Report) addEntries(p *part, group string, counts EntryCounts) {
 	t.Groups = append(t.Groups, GroupRow{ObjectName{p.database, p.name}, []byte(group), counts})
 }
 
-// checkStack adds p's stack to Unpaused if the import ignores the input's pause or ends an existing
-// pause. It adds the stack to Unlimited if the import removes an existing limit. It looks only at
-// the first part of an object.
-func (t *Report) checkStack(p *part, o *keyspace.Object, outcome Outcome) {
+// checkStack adds p's stack to the lists of pauses and limits that the import sets, ends or
+// ignores. It looks only at the first part of an object.
+func (t *Report) checkStack(r *rules.Rules, p *part, o *keyspace.Object, outcome Outcome) {
 	if p.continues || p.of != keyspace.Stack || o.Type != keyspace.Stack {
 		return
 	}
-	isIgnored := outcome == Merged && p.mark == pausedMark && !o.List.Paused()
+	lacksPause := outcome == Merged && p.mark == pausedMark && !o.List.Paused()
+	if r.MergePauses && lacksPause {
+		addStackRow(&t.Paused, &t.OtherPaused, p)
+	}
+	if r.MergePauses && outcome == Merged && p.hasLimit() && !o.List.Limited() {
+		addStackRow(&t.Limited, &t.OtherLimited, p)
+	}
+	isIgnored := lacksPause && !r.MergePauses
 	isEnded := outcome == Replaced && p.mark != pausedMark && o.List.Paused()
 	if isIgnored || isEnded {
 		addStackRow(&t.Unpaused, &t.OtherUnpaused, p)
@@ -160,4 +216,5 @@ type storedProgress struct{ *Result }
 func (s storedProgress) Record(r *codec.Record) {
 	s.Progress.Record(r)
 	r.Optional(s.report.isSet, func() { s.report.Record(r) })
+	r.Tail(&s.stackOp)
 }
