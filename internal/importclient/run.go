@@ -92,7 +92,8 @@ func (r *importRun) do() error {
 		err = r.checkMerge()
 	}
 	// The dry run of a refused second merge still lists the values that differ.
-	if e, _ := err.(*Error); r.options.DryRun && (err == nil || e != nil && e.Err == ErrAlreadyImported) {
+	refusal, _ := err.(*Error)
+	if r.options.DryRun && (err == nil || refusal != nil && refusal.Err == ErrAlreadyImported) {
 		err = cmp.Or(r.forecast(), err)
 	} else if err == nil {
 		err = r.writeAll()

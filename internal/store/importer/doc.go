@@ -110,6 +110,6 @@
 //   - the report: a codec.Record.Optional has three lists, each followed by the count of its other
 //     rows: the stacks that a merge has paused, the stacks that it has limited, and the unique jobs
 //     that it has left out, each with its stack and its name (bytes each).
-//   - the stored progress: if the last part was a stack's part of a merge, the progress ends with the
-//     op of the batch that had the stack's first part (v).
+//   - the stored progress: if the last part was a stack's part of a merge, the progress ends with
+//     the op of the batch that had the stack's first part (v).
 package importer
