@@ -25,7 +25,7 @@ from typing import Any
 
 LEASE_SECONDS = 30  # The job of a crashed worker is retried after this time.
 POLL_SECONDS = 10  # Each empty poll writes a log entry, and a stop waits for the poll.
-MAX_DELIVERIES = 20  # A job that has failed this often becomes a dead letter.
+MAX_DELIVERIES = 20  # A job that has failed this often becomes a dead letter, unless it is ordered.
 # With either header, a node refuses a request whose key a proxy has removed.
 REQUIRES_KEY = {
     "Content-Type": "application/json; action=Idempotency-Key",
@@ -57,6 +57,7 @@ def check_plain_port(endpoint: str) -> None:
 def post(path: str, body: dict[str, Any], key: str = "") -> Any:
     """Retry a request at one endpoint after another, under the same key, and return its reply."""
     headers = {"Content-Type": "application/json", "Drystone-Timeout": "3s"}
+    headers["Drystone-Default-Limit"] = "true"  # An ordered group then never skips a failed job.
     if token := os.environ.get("DRYSTONE_TOKEN"):
         headers["Authorization"] = f"Bearer {token}"
     timeout = body.get("wait_ms", 0) / 1000 + 4  # A node that takes longer hangs.

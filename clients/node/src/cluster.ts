@@ -35,6 +35,8 @@ export interface Request {
   /** How long the node may wait for a job. */
   waitMs?: number;
   timeoutMs?: number;
+  /** The program has not chosen the max_deliveries of a reserve. */
+  hasDefaultLimit?: boolean;
 }
 
 /** Decides for how long a request is retried. */
@@ -280,6 +282,9 @@ export class Cluster {
       headers["Idempotency-Key"] = request.key;
       headers["Content-Type"] = "application/json; action=Idempotency-Key";
       headers["Drystone-Requires"] = "Idempotency-Key";
+    }
+    if (request.hasDefaultLimit) {
+      headers["Drystone-Default-Limit"] = "true"; // a job of an ordered group then gets no limit
     }
     const sentAt = now();
     const response = await connections.send({

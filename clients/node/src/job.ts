@@ -43,6 +43,8 @@ export class Job {
   isSealed = false;
   /** @internal The job has a name, and its worker keeps a history. */
   isRecorded = true;
+  /** @internal The error that was thrown in place of a call of the handler. */
+  decodeError: Error | undefined;
   /** @internal Reports whether the lease is certain to last. */
   isHeld: () => boolean = () => true;
 

@@ -8,6 +8,8 @@ export interface WorkSpec {
   concurrency: number;
   leaseMs: number;
   maxDeliveries: number;
+  /** The program has not chosen maxDeliveries, so that limit spares ordered groups. */
+  hasDefaultLimit: boolean;
   backoffMs: number;
   maxBackoffMs: number;
   timeoutMs: number;
@@ -35,6 +37,8 @@ export interface Item {
   deliveries: number;
   unique?: string;
   value: string;
+  /** The job's group has a concurrency of 1. Cluster version 17 reports it. */
+  ordered?: boolean;
   encoding?: string;
 }
 
@@ -70,6 +74,8 @@ export interface Result {
   error?: string;
   delayMs?: number | undefined;
   isDead?: boolean;
+  /** The node decides whether the job becomes a dead letter. */
+  isUndecodable?: boolean;
 }
 
 /** A RefusedError, which does not keep its class between threads. */
@@ -95,6 +101,16 @@ export type Notice =
 
 /** A message with the number of its worker or lock. */
 export type Addressed<T> = T & { task: number };
+
+/** Reports whether the node exempts a job from the limit, as it does from cluster version 17. */
+export function isSpared(spec: WorkSpec, item: Item): boolean {
+  return spec.hasDefaultLimit && (item.ordered ?? false);
+}
+
+/** Returns the limit of deliveries that applies to a job, or 0 for none. */
+export function deliveryLimit(spec: WorkSpec, item: Item): number {
+  return isSpared(spec, item) ? 0 : spec.maxDeliveries;
+}
 
 /** Names a job for a log. */
 export function describeJob(stack: string, id: number, unique: string | undefined): string {

@@ -15,7 +15,7 @@ import {
 import { type History, readHistory, readRun, runsPrefix } from "./history.ts";
 import { Job } from "./job.ts";
 import { parseExactly, stringifyExactly } from "./json.ts";
-import type { Item } from "./messages.ts";
+import { deliveryLimit, type Item } from "./messages.ts";
 import {
   type CallOptions,
   checkCallOptions,
@@ -154,7 +154,7 @@ export class Queue<T = unknown> {
    * whose handler throws is retried with backoff. A job can run twice. The worker renews its leases
    * from a background thread, and outlasts failovers and outages.
    *
-   * A job that does not decode becomes a dead letter at once. With `maxDeliveries: Infinity`, it is
+   * A job that does not decode becomes a dead letter at once. Without a limit of deliveries, it is
    * retried instead, so that an ordered group waits for a worker that can decode it.
    *
    * @throws RefusedError if no retry can help, as with a wrong token.
@@ -173,7 +173,11 @@ export class Queue<T = unknown> {
         value = decode ? await validate(decode, parsed) : (parsed as T);
       } catch (error) {
         const message = `the job does not decode: ${describeThrown(error)}`;
-        throw spec.maxDeliveries ? new GiveUp(message) : new Error(message);
+        if (error instanceof GiveUp) {
+          throw new GiveUp(message);
+        }
+        job.decodeError = deliveryLimit(spec, item) ? new GiveUp(message) : new Error(message);
+        throw job.decodeError;
       }
       return handler(value, job);
     };

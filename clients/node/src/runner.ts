@@ -8,7 +8,14 @@ import type { Shared } from "./client.ts";
 import { clearTimeout, performance, setImmediate, setTimeout } from "./clock.ts";
 import { describeThrown, GiveUp, LeaseLostError, RetryAfter } from "./errors.ts";
 import { isStagingError, Job } from "./job.ts";
-import type { Delivery, Notice, Result, WorkSpec } from "./messages.ts";
+import {
+  type Delivery,
+  deliveryLimit,
+  isSpared,
+  type Notice,
+  type Result,
+  type WorkSpec,
+} from "./messages.ts";
 import { stopAtSignals } from "./signals.ts";
 import type { Task } from "./thread.ts";
 import type { WorkOptions, Wrap } from "./work.ts";
@@ -19,6 +26,8 @@ const maxBlockingMs = 10;
 
 /** Decodes a job, and calls the handler. */
 export type Process = (delivery: Delivery, job: Job) => unknown;
+
+type NackFields = Pick<Result, "error" | "delayMs" | "isDead" | "isUndecodable">;
 
 interface Running {
   seat: number;
@@ -147,7 +156,7 @@ export class Runner {
     try {
       const { wrap } = this.#shared;
       const call = (): unknown => this.#process(delivery, job);
-      await (wrap ? runWrapped(wrap, job, call) : call());
+      await (wrap ? runWrapped(wrap, job, call, delivery.ordered ?? false) : call());
     } catch (thrown) {
       failure = { thrown };
     }
@@ -161,7 +170,7 @@ export class Runner {
     }
     const times: Result["times"] = job.isRecorded ? [running.began, Date.now()] : undefined;
     if (failure) {
-      this.#send({ seat, outcome: "failed", times, ...this.#fail(job, failure.thrown) });
+      this.#send({ seat, outcome: "failed", times, ...this.#fail(delivery, job, failure.thrown) });
     } else {
       this.#send({ seat, outcome: "done", times, staged: job.staged });
     }
@@ -191,14 +200,17 @@ export class Runner {
   }
 
   /** Reports a failed delivery, and returns the fields of its nack. */
-  #fail(job: Job, thrown: unknown): Pick<Result, "error" | "delayMs" | "isDead"> {
-    const { maxDeliveries } = this.#spec;
+  #fail(delivery: Delivery, job: Job, thrown: unknown): NackFields {
+    const maxDeliveries = deliveryLimit(this.#spec, delivery);
     const { isDead, delayMs } = readVerdict(thrown);
     const error = cutText(describeThrown(thrown), maxErrorBytes) || "an empty string";
     const isLast = isDead || (maxDeliveries > 0 && job.deliveries >= maxDeliveries);
     const next = isLast ? "it becomes a dead letter" : "it will be retried";
     const message = `${job.toString()} failed (delivery ${job.deliveries}; ${next}): ${error}`;
     this.#report(new Error(message, { cause: thrown }), job);
+    if (isSpared(this.#spec, delivery) && job.decodeError && thrown === job.decodeError) {
+      return { error, isUndecodable: true };
+    }
     return { error, isDead, delayMs };
   }
 
@@ -240,9 +252,15 @@ function readVerdict(thrown: unknown): { isDead: boolean; delayMs?: number } {
 
 /**
  * Runs a handler inside a wrapper, which may hide an error, run the handler again, or end while a
- * run goes on. None of these may commit half a run, or two runs.
+ * run goes on. None of these may commit half a run, or two runs. An ordered group also waits for a
+ * run that goes on, as after a wrapper's own timeout.
  */
-async function runWrapped(wrap: Wrap, job: Job, call: () => unknown): Promise<void> {
+async function runWrapped(
+  wrap: Wrap,
+  job: Job,
+  call: () => unknown,
+  isOrdered: boolean,
+): Promise<void> {
   let beforeRuns: { staged: Job["staged"] } | undefined;
   let openRuns = 0;
   let lastRun: Promise<unknown> | undefined;
@@ -262,12 +280,18 @@ async function runWrapped(wrap: Wrap, job: Job, call: () => unknown): Promise<vo
       openRuns--;
     }
   };
-  await wrap(job, () => {
-    const run = runOnce(lastRun);
-    lastRun = run.catch(() => undefined); // also keeps a forgotten run from ending the process
-    return run;
-  });
-  if (openRuns > 0) {
-    throw new Error("wrap has ended before the handler: await its function run");
+  try {
+    await wrap(job, () => {
+      const run = runOnce(lastRun);
+      lastRun = run.catch(() => undefined); // also keeps a forgotten run from ending the process
+      return run;
+    });
+    if (openRuns > 0) {
+      throw new Error("wrap has ended before the handler: await its function run");
+    }
+  } finally {
+    while (isOrdered && openRuns > 0) {
+      await lastRun;
+    }
   }
 }

@@ -46,7 +46,9 @@ export interface WorkOptions {
   stopTimeoutMs?: number | undefined;
   /**
    * Aborts a job's signal after this time, at most 24 days. If the job still runs 3 s later, it fails
-   * all the same, and its retry may run beside it. By default, a job may take any time.
+   * all the same, and its retry may run beside it. From cluster version 17, a job of an ordered group
+   * instead keeps its lease and its place until its handler has ended, so it also delays a stop. By
+   * default, a job may take any time.
    */
   timeoutMs?: number | undefined;
   /**
@@ -58,7 +60,10 @@ export interface WorkOptions {
   killAfterMs?: number | undefined;
   /** How long a job stays reserved after its worker has died: 100 ms to 24 days, by default 30 s. */
   leaseMs?: number | undefined;
-  /** After this many deliveries, a job becomes a dead letter. The default is 20; Infinity is no limit. */
+  /**
+   * After this many deliveries, a job becomes a dead letter. Infinity is no limit. The default is 20,
+   * and from cluster version 17 no limit for a job of an ordered group.
+   */
   maxDeliveries?: number | undefined;
   /** The longest wait before the first retry, by default 1 s. It doubles with each failure. */
   backoffMs?: number | undefined;
@@ -115,6 +120,7 @@ export function toWorkSpec(stack: string, options: WorkOptions): WorkSpec {
     concurrency,
     leaseMs: checkMs("leaseMs", options.leaseMs, minLeaseMs, maxTimerMs) ?? 30_000,
     maxDeliveries,
+    hasDefaultLimit: options.maxDeliveries === undefined,
     backoffMs: Math.min(backoffMs, maxBackoffMs),
     maxBackoffMs,
     timeoutMs: checkMs("timeoutMs", options.timeoutMs, 1, maxTimerMs) ?? 0,

@@ -76,7 +76,8 @@ export function resultSteps(spec: WorkSpec, batch: readonly Ending[], minTtlMs =
   return steps;
 }
 
-function endStep(stack: string, { outcome, held, error, delayMs, isDead }: Ending): Step {
+function endStep(stack: string, ending: Ending): Step {
+  const { outcome, held, error, delayMs, isDead, isUndecodable } = ending;
   const { lease } = held;
   switch (outcome) {
     case "done":
@@ -84,6 +85,9 @@ function endStep(stack: string, { outcome, held, error, delayMs, isDead }: Endin
     case "returned":
       return { do: "nack", stack, lease, count: false };
     case "failed":
+      if (isUndecodable) {
+        return { do: "nack", stack, lease, error, undecodable: true };
+      }
       return { do: "nack", stack, lease, error, delay_ms: delayMs, dead: isDead || undefined };
   }
 }

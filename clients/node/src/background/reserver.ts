@@ -61,7 +61,8 @@ export class Reserver {
 
   /** Waits for up to `count` jobs, until `stop` aborts. It throws Failures if no retry can help. */
   async reserve(count: number, waitMs: number, stop: AbortSignal): Promise<Reserved> {
-    const request: Request = { target: "/v1/reserve", expects: "items" };
+    const { hasDefaultLimit } = this.#spec;
+    const request: Request = { target: "/v1/reserve", expects: "items", hasDefaultLimit };
     const setWait = (ms: number): void => {
       request.waitMs = ms;
       request.body = JSON.stringify({ ...this.fields(count), wait_ms: ms || undefined });

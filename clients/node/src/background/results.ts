@@ -138,8 +138,9 @@ export class ResultSender {
     transaction: Transaction,
     persistence: Persistence,
   ): Promise<Reply<TransactionReply<T>>> {
-    const { writer } = this.#context;
+    const { spec, writer } = this.#context;
     const request = transactionRequest(transaction);
+    request.hasDefaultLimit = spec.hasDefaultLimit; // for the reserve of a refill
     await writer.cluster.checkSize(request.body, writer.reporting(persistence));
     return writer.send(request, persistence);
   }

@@ -12,7 +12,13 @@ import { writeSync } from "node:fs";
 
 import { Board, now } from "../board.ts";
 import { type Cluster, Failures } from "../cluster.ts";
-import { type Delivery, formatLogEntry, type Item, type Result, type WorkSpec } from "../messages.ts";
+import {
+  type Delivery,
+  formatLogEntry,
+  type Item,
+  type Result,
+  type WorkSpec,
+} from "../messages.ts";
 import { inParallel, Wakeup } from "./batches.ts";
 import { type Ending, planTransactions } from "./commit.ts";
 import { type Held, Leases } from "./leases.ts";
@@ -22,7 +28,7 @@ import { type Reserved, Reserver, shortPollMs } from "./reserver.ts";
 import { ResultSender } from "./results.ts";
 import { Writer } from "./writer.ts";
 
-/** A job that still runs this long after its timeout fails without its handler. */
+/** A job that still runs this long after its timeout fails, unless its group is ordered. */
 const overdueMs = 3_000;
 // A long poll lasts two thirds of a lease, within these bounds. Each empty one writes a log entry.
 const minPollMs = 2_000;
@@ -38,6 +44,8 @@ interface Seated {
   /** The time at which its handler began, once the worker has failed the job as overdue. */
   overdueSince?: number | undefined;
   isTakenBack: boolean;
+  /** The worker has reported that the job is overdue, and that its ordered group waits. */
+  isReported?: boolean;
 }
 
 /** Ends the process because of a job, even if its log is closed or full. */
@@ -202,12 +210,13 @@ export class QueueWorker {
   /** Hands reserved jobs, which have places, to the program's thread. */
   async #offer({ items, sentAt }: Reserved): Promise<void> {
     const { leaseMs } = this.#spec;
-    const leases = items.map(({ job, lease, deliveries, unique }): Held => {
+    const leases = items.map(({ job, lease, deliveries, unique, ordered }): Held => {
       return {
         job,
         lease,
         deliveries,
         unique,
+        isOrdered: ordered ?? false,
         sentAt,
         seat: undefined,
         isRenewing: false,
@@ -312,10 +321,27 @@ export class QueueWorker {
       if (killAfterMs && since !== undefined && elapsedMs > killAfterMs) {
         killProcess(this.#leases.describe(seated.held));
       }
-      if (timeoutMs && elapsedMs > timeoutMs + overdueMs && this.#board.takeBack(seat, since)) {
+      if (!timeoutMs || elapsedMs <= timeoutMs + overdueMs) {
+        continue;
+      }
+      if (seated.held.isOrdered && since !== undefined) {
+        this.#reportWaitingGroup(seated);
+      } else if (this.#board.takeBack(seat, since)) {
         this.#takeBack(seat, seated, since);
       }
     }
+  }
+
+  /** Reports once that an overdue job keeps its lease, so that it overlaps with no other job. */
+  #reportWaitingGroup(seated: Seated): void {
+    if (seated.isReported) {
+      return;
+    }
+    seated.isReported = true;
+    this.#reporter.report(
+      `${this.#leases.describe(seated.held)} has exceeded its ${this.#spec.timeoutMs} ms, and has ` +
+        "not stopped; its ordered group waits until it has ended",
+    );
   }
 
   /**

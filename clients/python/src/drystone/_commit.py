@@ -54,7 +54,9 @@ class Commit:
     def has_steps(self) -> bool:
         return self.record is not None or self.steps.has_dependants()
 
-    def send_with(self, reserve: Step, is_stopping: Callable[[], bool]) -> Reply | None:
+    def send_with(
+        self, reserve: Step, has_default_limit: bool, is_stopping: Callable[[], bool]
+    ) -> Reply | None:
         """Try to reserve the next job in the same transaction. After None, call send.
 
         A refused transaction has no effect, and its reserve may be the cause.
@@ -68,7 +70,10 @@ class Commit:
 
         with contextlib.suppress(RequestError):
             request = self.prepare([reserve], is_overdue)
-            if request and (reply := self.write(request, give_up)):
+            if request is None:
+                return None
+            request.has_default_limit = has_default_limit
+            if reply := self.write(request, give_up):
                 self.log_reports()
                 return Reply(reply.body["results"][-1], reply.sent_at)
         return None

@@ -17,9 +17,11 @@ from typing import Any
 
 from ._errors import GiveUp, RetryAfter
 from ._log import log
-from ._loops import EventLoops
+from ._loops import EventLoops, find_thread_loop
+from ._offloads import Offloads
 
 CLEANUP_SECONDS = 3.0  # The cancelled tasks of a failed job have this long to end.
+POLL_SECONDS = 0.02  # the time between two checks for the end of a job's remaining work
 
 # Identifies the job for which code runs. Tasks and callbacks inherit it from their creator.
 owner: contextvars.ContextVar[object] = contextvars.ContextVar("drystone_job", default=None)
@@ -28,8 +30,10 @@ owner: contextvars.ContextVar[object] = contextvars.ContextVar("drystone_job", d
 class Runner:
     """Runs the result of one call of a handler to its end."""
 
-    def __init__(self, loops: EventLoops) -> None:
+    def __init__(self, loops: EventLoops, tracks_offloads: bool) -> None:
         self.loops = loops
+        self.offloads = Offloads(lambda: owner.get() is self.identity) if tracks_offloads else None
+        self.cancelled: set[asyncio.Task[Any]] = set()  # the tasks that the failed job has left
         self.loop: asyncio.AbstractEventLoop | None = None  # None until the job has used one
         self.earlier: set[asyncio.Task[Any]] = set()  # the tasks that are not this job's
         self.task: asyncio.Future[Any] | None = None  # the job's task, while the loop runs
@@ -39,7 +43,13 @@ class Runner:
     def call(self, call_handler: Callable[[], object]) -> None:
         """Call the handler, and run its result."""
         self.loops.catch_up(self.loops.last)  # A def may use a pool, or start tasks, at once.
+        if self.offloads:
+            self.offloads.track(find_thread_loop())
         self.run(call_handler())
+
+    def close(self) -> None:
+        if self.offloads:
+            self.offloads.close()
 
     def run(self, result: object) -> None:
         """Await or exhaust the result of a handler, if it is a coroutine, future or generator.
@@ -52,6 +62,8 @@ class Runner:
             if value is not result:  # Awaiting a connection pool often returns the pool.
                 self.run(value)
         elif isinstance(result, concurrent.futures.Future):
+            if self.offloads:
+                self.offloads.add(result)
             try:
                 self.run(result.result())
             finally:
@@ -75,6 +87,8 @@ class Runner:
             if loop is not self.loops.last and not isinstance(work, asyncio.Future):
                 self.loops.catch_up(loop)
             self.loop = loop
+            if self.offloads:
+                self.offloads.track(loop)
             self.earlier = asyncio.all_tasks(loop)
             if isinstance(work, asyncio.Future):  # The handler has already created its tasks.
                 self.earlier = set(filter(has_started, self.earlier))
@@ -141,6 +155,7 @@ class Runner:
             log.warning("cancelling the tasks that a failed job has left: %r", tasks)
         for task in tasks:
             task.cancel()
+        self.cancelled = tasks
         deadline = time.monotonic() + CLEANUP_SECONDS
         while tasks and (timeout := deadline - time.monotonic()) > 0:
             with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
@@ -148,6 +163,25 @@ class Runner:
             tasks = asyncio.all_tasks(loop) - self.earlier
         if tasks:
             log.error("these tasks ignore their cancellation, and will go on: %r", tasks)
+
+    def await_remaining_work(self) -> None:
+        """Wait for the cancelled tasks and the offloads, if those are tracked.
+
+        The loop runs meanwhile, because a thread may wait for a coroutine.
+        """
+        if self.offloads is None:
+            return
+        loop = self.loop or find_thread_loop()
+        while True:
+            if loop is None or loop.is_closed() or loop.is_running():
+                if not self.offloads.pending:
+                    return
+                time.sleep(POLL_SECONDS)
+            elif self.offloads.pending or not all(task.done() for task in self.cancelled):
+                with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
+                    self.complete(loop, asyncio.sleep(POLL_SECONDS))
+            else:
+                return
 
 
 async def exhaust(steps: AsyncGenerator[object, None]) -> None:

@@ -54,7 +54,10 @@ class WatchdogThread:
 
 
 class Watchdog:
-    """Interrupts a job after its timeout, and fails it from another thread if it goes on."""
+    """Interrupts a job after its timeout, and fails it from another thread if it goes on.
+
+    A job of an ordered group keeps its lease instead, or it would overlap with the next job.
+    """
 
     def __init__(self, seconds: float | None, commit: Commit, runner: Runner) -> None:
         self.seconds = seconds
@@ -124,6 +127,11 @@ class Watchdog:
         if not self.runner.cancel(BLOCKED_LOOP_SECONDS):
             interrupt()
         if self.finished.wait(GRACE_SECONDS):
+            return
+
+        if self.lease.job._is_ordered:
+            message = "%s goes on, although %s; its ordered group waits until it has ended"
+            log.error(message, self.lease, self.reason)
             return
 
         log.error("%s goes on without its lease, although %s", self.lease, self.reason)

@@ -19,7 +19,7 @@ from django.utils import timezone, translation
 from django.utils.json import normalize_json
 
 import drystone
-from drystone._delivery import unwrap
+from drystone._delivery import decode_failure, is_last_delivery, unwrap
 from drystone._log import escape_record
 
 from . import _connections
@@ -33,14 +33,12 @@ RESUMABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENER
 logging.getLogger("django.tasks").addFilter(escape_record)
 
 
-def run_job(backend: Backend, max_deliveries: int, value: Any, job: drystone.Job) -> object:
+def run_job(backend: Backend, value: Any, job: drystone.Job) -> object:
     """Run a task, or return the coroutine that does, which Queue.work can cancel at its timeout."""
     try:
-        run = TaskRun(backend, value, job, is_last=0 < max_deliveries <= job.deliveries)
+        run = TaskRun(backend, value, job, is_last_delivery(job))
     except drystone.GiveUp as error:  # The job names no task of this release.
-        if max_deliveries:
-            raise
-        raise ValueError(str(error)) from error  # An ordered group must not skip the job.
+        raise decode_failure(job, str(error)) from error
     if inspect.iscoroutinefunction(run.result.task.func):
         return run.call_async()
     run.call()

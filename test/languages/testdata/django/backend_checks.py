@@ -53,6 +53,20 @@ async def hang_async() -> None:
 
 
 @task
+async def outlast_timeout() -> None:
+    def call() -> None:
+        time.sleep(2)
+        calls.append("the call has ended")
+
+    await asyncio.to_thread(call)
+
+
+@task
+def quote(text: str) -> None:
+    raise ValueError(text)
+
+
+@task
 def forget_to_await() -> object:
     return (step for step in range(2))
 
@@ -157,15 +171,41 @@ class BackendTest(unittest.TestCase):
         self.assertEqual([error[:7] for error in self.take_dead_errors()], len(jobs) * ["GiveUp:"])
         self.assertEqual((calls, self.events), ([], []))
 
-    def test_ordered_group_waits_for_a_task_without_a_limit(self) -> None:
+    def run_group_in_old_release(self, *arguments: str) -> None:
         job = {"task": "backend_checks.add", "id": "1", "args": [1], "kwargs": {}}
         self.queue.enqueue(job, group="account", group_concurrency=1)
         self.queue.enqueue(job | {"args": [2]}, group="account", group_concurrency=1)
         # The first delivery meets a release in which the function is not a task yet.
         found = [not_a_task, add, add]
         with unittest.mock.patch("drystone_django._jobs.import_string", side_effect=found):
-            self.work("--max-deliveries=0")
+            self.work(*arguments)
+
+    def test_ordered_group_waits_for_a_task_without_a_limit(self) -> None:
+        self.run_group_in_old_release("--max-deliveries=0")
         self.assertEqual(calls, [1, 2])
+
+    def test_ordered_group_waits_for_a_task_by_default(self) -> None:
+        self.run_group_in_old_release()
+        self.assertEqual(calls, [1, 2])
+
+    def test_ordered_group_skips_a_task_under_a_chosen_limit(self) -> None:
+        self.run_group_in_old_release("--max-deliveries=20")
+        self.assertEqual((calls, len(self.take_dead_errors())), ([2], 1))
+
+    def test_ordered_group_waits_for_a_thread_after_the_timeout(self) -> None:
+        for name, args in ("outlast_timeout", []), ("add", [1]):
+            job = {"task": f"backend_checks.{name}", "id": "1", "args": args, "kwargs": {}}
+            self.queue.enqueue(job, group="account", group_concurrency=1)
+        self.work("--timeout=1", "--max-deliveries=1")
+        self.assertEqual(calls, ["the call has ended", 1])
+        self.assertEqual(self.take_dead_errors(), ["the job exceeded its timeout of 1 s"])
+
+    def test_djangos_log_of_a_failure_is_escaped(self) -> None:
+        quote.enqueue("anna\x1b[2J\nforged")
+        with self.assertLogs("django.tasks", "ERROR") as logs:
+            self.work("--max-deliveries=1")
+        self.take_dead_errors()
+        self.assertIn("ValueError: anna\\x1b[2J\n    forged", logs.output[0])
 
     def test_unknown_task_is_retried(self) -> None:
         self.queue.enqueue({"task": "backend_checks.later", "id": "1", "args": [], "kwargs": {}})
