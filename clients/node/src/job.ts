@@ -13,6 +13,7 @@ export interface JobFields {
   deliveries?: number | undefined;
   lease?: number | undefined;
   value?: string | undefined;
+  ordered?: boolean | undefined;
 }
 
 /** The errors of staging. A retry would repeat the job's effect, and get the same error. */
@@ -36,6 +37,8 @@ export class Job {
   readonly lease: number;
   /** The job's stored text, from which a `wrap` can read a trace ID. */
   readonly value: string;
+  /** The job has a `groupConcurrency` of 1. This is always false below cluster version 17. */
+  readonly ordered: boolean;
 
   /** @internal Staging replaces this object, and never changes it. */
   staged: Staged | undefined;
@@ -60,6 +63,7 @@ export class Job {
     this.deliveries = fields.deliveries ?? 1;
     this.lease = fields.lease ?? 0;
     this.value = fields.value ?? "";
+    this.ordered = fields.ordered ?? false;
   }
 
   /**
@@ -88,7 +92,8 @@ export class Job {
    * `Queue.history`. It needs a job with a unique name, and a worker with `historyMs`. At the quota,
    * a job without follow-ups or a part drops its result, which is reported.
    *
-   * @throws RefusedError, which makes the job a dead letter unless the handler catches it.
+   * @throws RefusedError, which makes the job a dead letter unless the handler catches it. An
+   * ordered job without a limit of deliveries is retried instead.
    */
   setResult(value: unknown): void {
     this.stage((staged) => {

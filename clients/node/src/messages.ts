@@ -103,13 +103,18 @@ export type Notice =
 export type Addressed<T> = T & { task: number };
 
 /** Reports whether the node exempts a job from the limit, as it does from cluster version 17. */
-export function isSpared(spec: WorkSpec, item: Item): boolean {
+export function isSpared(spec: WorkSpec, item: Pick<Item, "ordered">): boolean {
   return spec.hasDefaultLimit && (item.ordered ?? false);
 }
 
 /** Returns the limit of deliveries that applies to a job, or 0 for none. */
-export function deliveryLimit(spec: WorkSpec, item: Item): number {
+export function deliveryLimit(spec: WorkSpec, item: Pick<Item, "ordered">): number {
   return isSpared(spec, item) ? 0 : spec.maxDeliveries;
+}
+
+/** Reports whether only the program's own GiveUp may make a job a dead letter. */
+export function isNeverSkipped(spec: WorkSpec, item: Pick<Item, "ordered">): boolean {
+  return item.ordered === true && deliveryLimit(spec, item) === 0;
 }
 
 /** Names a job for a log. */

@@ -200,7 +200,8 @@ export class Queue<T = unknown> {
    * nothing. A job may have 100 follow-ups.
    *
    * At the quota, `job` keeps its lease and waits for space. If the cluster refuses the follow-up for
-   * another reason, `job` becomes a dead letter, because a retry would repeat its effect.
+   * another reason, `job` becomes a dead letter, because a retry would repeat its effect. An ordered
+   * job without a limit of deliveries is retried all the same.
    *
    * @throws RefusedError, which makes `job` a dead letter unless its handler catches it.
    */

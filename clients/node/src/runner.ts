@@ -11,6 +11,7 @@ import { isStagingError, Job } from "./job.ts";
 import {
   type Delivery,
   deliveryLimit,
+  isNeverSkipped,
   isSpared,
   type Notice,
   type Result,
@@ -138,7 +139,7 @@ export class Runner {
   }
 
   async #runJob(delivery: Delivery): Promise<void> {
-    const { seat, lease, unique, deliveries } = delivery;
+    const { seat, lease, unique, deliveries, ordered } = delivery;
     if (this.#isStopping || !this.#board.isHeld(seat) || !this.#board.begin(seat)) {
       this.#send({ seat, outcome: "returned" });
       return;
@@ -147,7 +148,7 @@ export class Runner {
     const value = delivery.encoding
       ? Buffer.from(delivery.value, "base64").toString()
       : delivery.value;
-    const job = new Job({ id: delivery.job, stack, unique, deliveries, lease, value });
+    const job = new Job({ id: delivery.job, stack, unique, deliveries, lease, value, ordered });
     job.isRecorded = this.#spec.historyMs > 0 && unique !== undefined;
     job.isHeld = () => !job.isSealed && this.#board.isHeld(seat);
     const running = { seat, job, began: Date.now(), timer: this.#startTimeout(job) };
@@ -156,7 +157,7 @@ export class Runner {
     try {
       const { wrap } = this.#shared;
       const call = (): unknown => this.#process(delivery, job);
-      await (wrap ? runWrapped(wrap, job, call, delivery.ordered ?? false) : call());
+      await (wrap ? runWrapped(wrap, job, call) : call());
     } catch (thrown) {
       failure = { thrown };
     }
@@ -170,7 +171,7 @@ export class Runner {
     }
     const times: Result["times"] = job.isRecorded ? [running.began, Date.now()] : undefined;
     if (failure) {
-      this.#send({ seat, outcome: "failed", times, ...this.#fail(delivery, job, failure.thrown) });
+      this.#send({ seat, outcome: "failed", times, ...this.#fail(job, failure.thrown) });
     } else {
       this.#send({ seat, outcome: "done", times, staged: job.staged });
     }
@@ -200,15 +201,15 @@ export class Runner {
   }
 
   /** Reports a failed delivery, and returns the fields of its nack. */
-  #fail(delivery: Delivery, job: Job, thrown: unknown): NackFields {
-    const maxDeliveries = deliveryLimit(this.#spec, delivery);
-    const { isDead, delayMs } = readVerdict(thrown);
+  #fail(job: Job, thrown: unknown): NackFields {
+    const maxDeliveries = deliveryLimit(this.#spec, job);
+    const { isDead, delayMs } = readVerdict(thrown, isNeverSkipped(this.#spec, job));
     const error = cutText(describeThrown(thrown), maxErrorBytes) || "an empty string";
     const isLast = isDead || (maxDeliveries > 0 && job.deliveries >= maxDeliveries);
     const next = isLast ? "it becomes a dead letter" : "it will be retried";
     const message = `${job.toString()} failed (delivery ${job.deliveries}; ${next}): ${error}`;
     this.#report(new Error(message, { cause: thrown }), job);
-    if (isSpared(this.#spec, delivery) && job.decodeError && thrown === job.decodeError) {
+    if (isSpared(this.#spec, job) && job.decodeError && thrown === job.decodeError) {
       return { error, isUndecodable: true };
     }
     return { error, isDead, delayMs };
@@ -236,7 +237,7 @@ export class Runner {
 }
 
 /** Returns how a thrown value overrides the worker's retries. */
-function readVerdict(thrown: unknown): { isDead: boolean; delayMs?: number } {
+function readVerdict(thrown: unknown, neverSkips: boolean): { isDead: boolean; delayMs?: number } {
   try {
     if (thrown instanceof RetryAfter) {
       return {
@@ -244,7 +245,7 @@ function readVerdict(thrown: unknown): { isDead: boolean; delayMs?: number } {
         delayMs: Math.min(Math.max(Math.ceil(thrown.delayMs), 1), tenYearsMs),
       };
     }
-    return { isDead: thrown instanceof GiveUp || isStagingError(thrown) };
+    return { isDead: thrown instanceof GiveUp || (isStagingError(thrown) && !neverSkips) };
   } catch {
     return { isDead: false }; // a revoked proxy throws at instanceof
   }
@@ -255,12 +256,7 @@ function readVerdict(thrown: unknown): { isDead: boolean; delayMs?: number } {
  * run goes on. None of these may commit half a run, or two runs. An ordered group also waits for a
  * run that goes on, as after a wrapper's own timeout.
  */
-async function runWrapped(
-  wrap: Wrap,
-  job: Job,
-  call: () => unknown,
-  isOrdered: boolean,
-): Promise<void> {
+async function runWrapped(wrap: Wrap, job: Job, call: () => unknown): Promise<void> {
   let beforeRuns: { staged: Job["staged"] } | undefined;
   let openRuns = 0;
   let lastRun: Promise<unknown> | undefined;
@@ -290,7 +286,7 @@ async function runWrapped(
       throw new Error("wrap has ended before the handler: await its function run");
     }
   } finally {
-    while (isOrdered && openRuns > 0) {
+    while (job.ordered && openRuns > 0) {
       await lastRun;
     }
   }

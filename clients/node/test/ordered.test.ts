@@ -66,6 +66,27 @@ suite("an ordered group", concurrently, () => {
     });
   }
 
+  for (const [what, options, booked] of [
+    ["retries a job whose follow-up is invalid or refused", {}, [1, 1, 1, 2]],
+    ["skips that job under a chosen limit", { maxDeliveries: 20 }, [1, 2]],
+  ] as const) {
+    test(what, async (t) => {
+      const { client, queue, name, drain } = await setUp(t, node);
+      await node.call("PUT", `kv/${name}.key`, { value: "not a stack" });
+      await queue.enqueueMany([1, 2], () => ordered);
+      const seen: unknown[] = [];
+      const handler = (value: unknown, job: Job): void => {
+        assert.ok(job.ordered);
+        seen.push(value);
+        if (value === 1 && job.deliveries < 3) {
+          new Queue(client, `${name}.key`).enqueueOnAck(job, job.deliveries === 1 ? 0 : NaN);
+        }
+      };
+      await drain(handler, options);
+      assert.deepEqual(seen, booked);
+    });
+  }
+
   test("waits for a handler that outlives its timeout, and so does a stop", async (t) => {
     const { queue, name, work, stop, errors } = await setUp(t, node);
     await queue.enqueueMany([1, 2], () => ordered);

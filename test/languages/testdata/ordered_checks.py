@@ -54,6 +54,25 @@ class OrderedTest(unittest.TestCase):
         self.is_decodable = False
         self.assertEqual(self.drain(max_deliveries=20), ["first", "debit"])
 
+    def drain_with_bad_follow_ups(self, **options: Any) -> list[str]:
+        """The cluster refuses the credit's first follow-up, and the package its second."""
+        others = drystone.Queue(drystone.Client(), "others")
+
+        def book(value: str, job: Job) -> None:
+            self.booked.append(value)
+            if value == "credit" and job.deliveries < 3:
+                others.enqueue_on_ack(job, "x" * (2 << 20) if job.deliveries == 1 else object())
+
+        self.queue.work(book, backoff=timedelta(), until_empty=True, **options)
+        return self.booked
+
+    def test_default_limit_retries_a_job_with_a_bad_follow_up(self) -> None:
+        self.assertEqual(self.drain_with_bad_follow_ups(), ["first", *3 * ["credit"], "debit"])
+
+    def test_chosen_limit_skips_a_job_with_a_bad_follow_up(self) -> None:
+        booked = self.drain_with_bad_follow_ups(max_deliveries=20)
+        self.assertEqual(booked, ["first", "credit", "debit"])
+
     def test_other_worker_waits_for_a_job_that_outlasts_its_timeout(self) -> None:
         def book(value: str, job: Job) -> None:
             if value == "credit" and job.deliveries == 1:

@@ -10,7 +10,7 @@ import type { Reporter } from "./reporter.ts";
 /** A job that the worker has reserved. */
 export interface Held extends Pick<Item, "job" | "lease" | "deliveries"> {
   unique: string | undefined;
-  isOrdered: boolean;
+  ordered: boolean;
   /** The time of now() at which its last confirmed reserve or renewal was sent. */
   sentAt: number;
   /** Its seat on the board, while the program's thread has the job. */

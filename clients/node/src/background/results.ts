@@ -4,7 +4,7 @@ import { backOff, Failures, type Persistence, type Reply } from "../cluster.ts";
 import { RefusedError } from "../errors.ts";
 import { hasLeaseEnded } from "../failure.ts";
 import { deadStack, readFanIn } from "../fanin.ts";
-import type { WorkSpec } from "../messages.ts";
+import { isNeverSkipped, type WorkSpec } from "../messages.ts";
 import {
   type Step,
   type Transaction,
@@ -187,10 +187,12 @@ export class ResultSender {
       return;
     }
     // A retry would repeat the job's effect, and would be refused again.
+    const isDead = !isNeverSkipped(this.#context.spec, ending.held);
+    const next = isDead ? "becomes a dead letter" : "will be retried, while its group waits";
     const reason = `the job succeeded, but the cluster refused its follow-ups or its part: ${obstacle.message}`;
-    this.#context.reporter.report(`${job} becomes a dead letter: ${reason}`);
+    this.#context.reporter.report(`${job} ${next}: ${reason}`);
     const error = cutText(reason, maxErrorBytes);
-    return this.send([{ ...ending, outcome: "failed", error, isDead: true, staged: undefined }]);
+    return this.send([{ ...ending, outcome: "failed", error, isDead, staged: undefined }]);
   }
 
   /** Sends a result again and again, while its job keeps its lease and its place in the worker. */

@@ -216,7 +216,7 @@ export class QueueWorker {
         lease,
         deliveries,
         unique,
-        isOrdered: ordered ?? false,
+        ordered: ordered ?? false,
         sentAt,
         seat: undefined,
         isRenewing: false,
@@ -324,7 +324,7 @@ export class QueueWorker {
       if (!timeoutMs || elapsedMs <= timeoutMs + overdueMs) {
         continue;
       }
-      if (seated.held.isOrdered && since !== undefined) {
+      if (seated.held.ordered && since !== undefined) {
         this.#reportWaitingGroup(seated);
       } else if (this.#board.takeBack(seat, since)) {
         this.#takeBack(seat, seated, since);

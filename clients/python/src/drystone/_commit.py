@@ -165,11 +165,15 @@ class Commit:
                 "part has arrived before, or the wait has ended or not begun"
             )
             self.steps = dataclasses.replace(self.steps, arrival=None)
-        elif self.steps.has_dependants():  # A retry would repeat the job's effect, and fail again.
+        elif self.steps.has_dependants():
             reason = f"the job succeeded, but the cluster refused what was to follow it: {error}"
             reason = reason[:MAX_REASON_CHARACTERS]
-            self.reports = [f"becomes a dead letter: {reason!r}"]
-            self.fail({"error": reason, "dead": True})
+            if self.lease.job._is_never_skipped():
+                self.reports = [f"will be retried, while its group waits: {reason!r}"]
+                self.fail({"error": reason})
+            else:  # A retry would repeat the job's effect, and fail again.
+                self.reports = [f"becomes a dead letter: {reason!r}"]
+                self.fail({"error": reason, "dead": True})
         else:
             self.reports.append(f"has ended, but its run is not recorded: {error}")
             self.record = None

@@ -53,6 +53,7 @@ class InvalidStepError(GiveUp, ValueError):
 
     If the handler does not catch it, the job becomes a dead letter at once, because a retry would
     repeat the job's effect and fail again. So make these calls before the effect where you can.
+    An ordered job without a limit of deliveries is retried all the same.
     """
 
 

@@ -129,7 +129,7 @@ class Watchdog:
         if self.finished.wait(GRACE_SECONDS):
             return
 
-        if self.lease.job._is_ordered:
+        if self.lease.job.ordered:
             message = "%s goes on, although %s; its ordered group waits until it has ended"
             log.error(message, self.lease, self.reason)
             return
