@@ -440,6 +440,24 @@ tests:
               runbook_url: docs/reference/monitoring.md#drystonedeadlettersrising
       - {alertname: DrystoneDeadLettersRising, eval_time: 40m, exp_alerts: []}
 
+  - name: a group is held back briefly, and then from minute 20 to 40, with gaps
+    interval: 1m
+    input_series:
+      - {series: 'drystone_groups_held_back{instance="a",job="drystone"}', values: 0 1x2 0x15 1x4 0 0 1x12 0x20}
+      - {series: 'drystone_groups_held_back{instance="b",job="drystone"}', values: 1x60}
+      - {series: 'drystone_has_leader{instance="b",job="drystone"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: DrystoneGroupHeldBack, eval_time: 12m, exp_alerts: []}
+      - alertname: DrystoneGroupHeldBack
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: drystone}
+            exp_annotations:
+              summary: "An ordered group waits for a job that keeps failing"
+              dashboard_url: "/#queues"
+              runbook_url: docs/reference/monitoring.md#drystonegroupheldback
+      - {alertname: DrystoneGroupHeldBack, eval_time: 47m, exp_alerts: []}
+
   - name: from minute 20 to 40, most jobs of a busy queue fail, and all jobs of a new queue
     interval: 1m
     input_series:

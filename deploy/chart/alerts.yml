@@ -357,6 +357,12 @@ groups:
           or max by (job, namespace, cluster) (
             drystone_items_dead unless on (job, namespace, cluster, instance) drystone:outdated
           )
+      - record: drystone:groups_held_back
+        expr: >-
+          max by (job, namespace, cluster) (
+            drystone_groups_held_back
+            unless on (job, namespace, cluster, instance) drystone:outdated
+          )
 
       # Needs serve --queue-metrics. The alert of a paused queue has the label paused="true".
       - alert: DrystoneQueueOld
@@ -447,6 +453,18 @@ groups:
         #> shows the affected stacks.
         #> [Read the jobs' errors, and requeue them](docs/guides/queue.md#dead-letters) once you
         #> have fixed the cause.
+
+      # A job is not counted while it waits for a worker, so the window bridges those moments.
+      - alert: DrystoneGroupHeldBack
+        expr: max_over_time(drystone:groups_held_back[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "An ordered group waits for a job that keeps failing"
+          runbook_url: docs/reference/monitoring.md#drystonegroupheldback
+          dashboard_url: "/#queues"
+        #> `drystone queues` shows the stacks with delayed jobs, and `drystone groups STACK` the job
+        #> and its error. Fix the cause, or [skip the job](docs/guides/queue.md#groups).
 
       - alert: DrystoneWarning
         expr: drystone_warning{kind!="states_differ"} > 0

@@ -71,25 +71,39 @@ func TestOrderedJobsDieOnlyByChoice(t *testing.T) {
 	}
 }
 
-func TestOrderedJobsKeepTheLongestBackoff(t *testing.T) {
+func TestOrderedJobsHoldTheirGroupBack(t *testing.T) {
 	s := newLedger(t, "q", 1)
 	reserve := native.Reserve{
 		Stack: "q", LeaseMs: 100, MaxDeliveries: 20, DefaultLimit: true,
 		Backoff: keyspace.Backoff{Ms: 1000, MaxMs: 1000},
+	}
+	wantHeldBack := func(failures uint64) {
+		t.Helper()
+		if got := s.Traits().Queues().HeldBack; got != min(failures/10, 1) {
+			t.Fatalf("after %d failures, %d groups are held back", failures, got)
+		}
 	}
 	for delivery := uint64(1); delivery <= 130; delivery++ { // beyond the width of a shift
 		r := s.request(reserve)
 		if r.Deliveries != delivery || !r.Ordered {
 			t.Fatalf("delivery %d is %+v", delivery, r)
 		}
+		wantHeldBack(delivery - 1)
 		s.request(native.Nack{Stack: "q", Lease: r.Lease})
 		s.pass(499)
+		wantHeldBack(delivery)
 		group := s.read(native.ListGroups{Stack: "q"}).Page.Rows[0]
 		if group.Job != r.Job || group.Deliveries != delivery || !group.Ordered {
 			t.Fatalf("after delivery %d, the group is %+v", delivery, group)
 		}
 		s.pass(502)
 	}
+	r := s.request(reserve)
+	s.write(txnOf(native.Ack{Stack: "q", Lease: r.Lease}, native.Ack{Stack: "q", Lease: 1})) // undone
+	wantHeldBack(130)
+	s.request(native.Nack{Stack: "q", Lease: r.Lease})
+	s.request(native.Cancel{Stack: "q", Job: r.Job})
+	wantHeldBack(0)
 }
 
 func TestOrderMarksAreRefusedBeforeTheirVersion(t *testing.T) {

@@ -8,7 +8,15 @@ type QueueStats struct {
 
 	Waiting, Reserved, Delayed, Dead uint64
 	Lateness                         Lateness
+
+	// HeldBack counts the delayed and reserved jobs of ordered groups that have failed at least
+	// HeldBackFailures times.
+	HeldBack uint64
 }
+
+// HeldBackFailures is the threshold of QueueStats.HeldBack. With the workers' default backoff, a
+// job reaches it after four to nine minutes.
+const HeldBackFailures = 10
 
 // LatenessBounds are the upper bounds of the buckets of a Lateness, in ms.
 var LatenessBounds = [...]uint64{5, 10, 25, 50, 100, 250, 1000, 10_000, 60_000}

@@ -157,6 +157,8 @@ func (out output) queues(q *api.QueueStats) {
 	out.gauge("items_reserved", "Items that have a lease.", float64(q.Reserved))
 	out.gauge("items_delayed", "Items that wait for a delay or a backoff to end.", float64(q.Delayed))
 	out.gauge("items_dead", "Items in dead-letter stacks.", float64(q.Dead))
+	out.gauge("groups_held_back", "Ordered groups whose delayed or running job has failed 10 times.",
+		float64(q.HeldBack))
 	count, buckets := uint64(0), map[float64]uint64{}
 	for i, n := range q.Lateness.Buckets {
 		if count += n; i < len(api.LatenessBounds) {

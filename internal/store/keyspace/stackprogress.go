@@ -1,9 +1,19 @@
 package keyspace
 
-import "math"
+import (
+	"math"
+
+	"github.com/drystone-store/drystone/internal/core/api"
+)
 
 // This file has the reads that show whether the jobs of a stack make progress. No command depends
 // on them.
+
+// holdsGroupBack reports whether a job of group g that has failed this often counts towards
+// api.QueueStats.HeldBack.
+func holdsGroupBack(g JobGroup, failures uint64) bool {
+	return g.Concurrency == 1 && failures >= api.HeldBackFailures
+}
 
 // Retries returns the number of delayed items that wait for a retry after a counted failure.
 func (l *List) Retries() uint64 {

@@ -15,8 +15,9 @@ import { number, plural, printable, shown } from "./text.js";
 /** @typedef {import("./queuerows.js").Queue} Queue */
 
 /**
- * A row of a stack's groups. `waiting` includes `parked`. `job` and `error` belong to a retry.
- * @typedef {{name:string, waiting:number, parked?:number, reserved:number, delayed:number, job?:number, error?:string}} JobGroup
+ * A row of a stack's groups. `waiting` includes `parked`. `job`, `error` and `deliveries` belong to
+ * a retry.
+ * @typedef {{name:string, waiting:number, parked?:number, reserved:number, delayed:number, job?:number, error?:string, deliveries?:number}} JobGroup
  */
 
 /**
@@ -120,12 +121,15 @@ function blockerOf({ waiting, parked = 0, reserved, job }) {
 
 /** @param {{app:App, row:Queue, group:JobGroup}} p */
 function GroupItem({ app, row, group }) {
-  const { name, waiting, reserved, delayed, job, error } = group;
+  const { name, waiting, reserved, delayed, job, error, deliveries = 0 } = group;
   const blocker = blockerOf(group);
   const reasons = [
     row.paused && "The queue is paused.",
     blocker === "concurrency" && "At its concurrency.",
     blocker === "retry" && `Behind the retry of job ${job}.`,
+    blocker === "retry" &&
+      deliveries > 1 &&
+      `It has failed ${number(deliveries)} times. To skip it, cancel it in the tab Delayed.`,
   ].filter(Boolean);
   const counts = [
     `${number(waiting)} waiting`,
