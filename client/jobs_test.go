@@ -119,6 +119,63 @@ func TestJobsThatDoNotDecodeKeepTheirOrderWithoutALimit(t *testing.T) {
 	}
 }
 
+func TestOrderedJobsAreGivenUpOnlyByChoice(t *testing.T) {
+	type function func(q *client.Jobs[int], job *client.Job) error
+	fails := func(*client.Jobs[int], *client.Job) error { return errors.New("no bank") }
+	givesUp := func(*client.Jobs[int], *client.Job) error { return client.GiveUp(nil) }
+	hasInvalidFollowUp := func(q *client.Jobs[int], job *client.Job) error {
+		return q.EnqueueOnAck(job, 3, client.EnqueueOptions{Keep: time.Hour})
+	}
+	const never = client.DefaultMaxDeliveries + 5
+	for name, test := range map[string]struct {
+		first              any
+		do                 function
+		concurrency, limit int
+		diesAt             uint64
+	}{
+		"failure":                {1, fails, 1, 0, never},
+		"failure, chosen limit":  {1, fails, 1, client.DefaultMaxDeliveries, 20},
+		"failure, no order":      {1, fails, 2, 0, 20},
+		"undecodable":            {"text", nil, 1, 0, never},
+		"undecodable, limit":     {"text", nil, 1, 3, 1},
+		"undecodable, no order":  {"text", nil, 2, 0, 1},
+		"GiveUp":                 {1, givesUp, 1, 0, 1},
+		"follow-up":              {1, hasInvalidFollowUp, 1, 0, never},
+		"follow-up, no limit":    {1, hasInvalidFollowUp, 1, -1, never},
+		"follow-up, but a limit": {1, hasInvalidFollowUp, 1, 3, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := clientWithMails(t)
+			group := client.EnqueueOptions{Group: "anna", GroupConcurrency: test.concurrency}
+			_, err := client.NewJobs[any](c, "ledger").Enqueue(t.Context(), test.first, group)
+			if err != nil {
+				t.Fatal(err)
+			}
+			drained := make(chan struct{})
+			var last *client.JobError
+			o := client.WorkOptions{MaxDeliveries: test.limit, Backoff: -1, Drain: drained}
+			o.OnError = func(err error) {
+				if failure, ok := errors.AsType[*client.JobError](err); ok && last == nil &&
+					(failure.Dead || failure.Job.Deliveries == never) {
+					last = failure
+					close(drained)
+				}
+			}
+			q := client.NewJobs[int](c, "ledger")
+			do := func(_ context.Context, _ int, job *client.Job) error { return test.do(q, job) }
+			if err := q.Work(t.Context(), do, o); err != nil {
+				t.Fatal(err)
+			}
+			dead, err := c.ListDead(t.Context(), "ledger", client.ListDeadOptions{})
+			wantDead := test.diesAt != never
+			if err != nil || last.Job.Deliveries != test.diesAt || last.Dead != wantDead ||
+				(len(dead.Items) == 1) != wantDead {
+				t.Errorf("after %q, the dead letters are %+v (%v)", last, dead.Items, err)
+			}
+		})
+	}
+}
+
 func TestJobsRefuseInvalidInput(t *testing.T) {
 	c := clientWithMails(t)
 	numbers := client.NewJobs[float64](c, "numbers")

@@ -26,11 +26,12 @@ const MaxEnqueuesOnAck = 100
 //
 // EnqueueOnAck returns ErrNotApplied for an invalid value or option, for more than
 // MaxEnqueuesOnAck follow-ups, and if job has ended or has acknowledged itself. The error comes
-// from GiveUp, so a job function that returns it is not retried.
+// from GiveUp, so a job function that returns it is not retried. The exception is a job that is
+// Job.Ordered, and has no limit of deliveries.
 func (q *Jobs[T]) EnqueueOnAck(job *Job, value T, o EnqueueOptions) error {
 	push, err := q.newPush(value, o)
 	if err != nil {
-		return GiveUp(err)
+		return giveUpUnlessOrdered(err)
 	}
 	return job.stage(func(c *commit) error {
 		if len(c.pushes) == MaxEnqueuesOnAck {
@@ -88,23 +89,25 @@ type staging struct {
 	isRunOpen  bool // a run has begun, and has not succeeded
 }
 
-// stage edits the commit of a running job. It wraps any error in GiveUp.
+// stage edits the commit of a running job. It wraps any error in giveUpUnlessOrdered.
 func (j *Job) stage(edit func(*commit) error) error {
 	if j == nil {
-		return GiveUp(invalidOptions("The job is nil; pass the job that the worker is running."))
+		return giveUpUnlessOrdered(
+			invalidOptions("The job is nil; pass the job that the worker is running."))
 	}
 	s := &j.staged
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isSealed {
-		return GiveUp(invalidOptions(fmt.Sprintf("The function of %v has already returned.", j)))
+		return giveUpUnlessOrdered(
+			invalidOptions(fmt.Sprintf("The function of %v has already returned.", j)))
 	}
 	edited := s.commit.clone()
 	if err := edit(&edited); err != nil {
-		return GiveUp(err)
+		return giveUpUnlessOrdered(err)
 	}
 	if s.isAcked.Load() && edited.hasSuccessors() {
-		return GiveUp(ownAckError(j))
+		return giveUpUnlessOrdered(ownAckError(j))
 	}
 	s.commit = &edited
 	return nil

@@ -29,16 +29,27 @@ type ReserveOptions struct {
 	// Worker labels the lease for operators: see Lease.Worker. It is cut to 128 bytes. The cluster
 	// drops it at the quota.
 	Worker string
+
+	hasDefaultLimit bool // see worker.hasDefaultLimit
 }
 
 const maxWorkerBytes = 128
 
-// headers returns the header with the worker's label. A header cannot have control characters, and
-// a label must never fail a reserve, so they are replaced.
+// headers returns the headers that describe the worker.
 func (o *ReserveOptions) headers() map[string]string {
-	if o.Worker == "" {
-		return nil
+	headers := map[string]string{}
+	if o.Worker != "" {
+		headers["Drystone-Worker"] = o.label()
 	}
+	if o.hasDefaultLimit {
+		headers["Drystone-Default-Limit"] = "true"
+	}
+	return headers
+}
+
+// label returns Worker for its header. A header cannot have control characters, and a label must
+// never fail a reserve, so they are replaced.
+func (o *ReserveOptions) label() string {
 	label := strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return unicode.ReplacementChar
@@ -46,7 +57,7 @@ func (o *ReserveOptions) headers() map[string]string {
 		return r
 	}, o.Worker)
 	label = strings.ToValidUTF8(label[:min(len(label), maxWorkerBytes)], "")
-	return map[string]string{"Drystone-Worker": strings.TrimSpace(label)}
+	return strings.TrimSpace(label)
 }
 
 // reserveBody is the request of Reserve and ReserveMany.

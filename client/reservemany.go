@@ -23,6 +23,7 @@ type ReservedItem struct {
 	Deliveries uint64 // how many times the item was delivered, including this time
 	Job        uint64 // see Reserved.Job
 	Unique     string // see Reserved.Unique
+	Ordered    bool   // see Job.Ordered
 }
 
 // ReservedBatch is the result of ReserveMany.
@@ -81,6 +82,7 @@ type reservedReply struct {
 		Deliveries   uint64 `json:"deliveries"`
 		Job          uint64 `json:"job"`
 		Unique       string `json:"unique"`
+		Ordered      bool   `json:"ordered"`
 		Encoding     string `json:"encoding"`
 		NameEncoding string `json:"name_encoding"`
 	} `json:"items"`
@@ -100,7 +102,9 @@ func (r *reservedReply) convert() error {
 		if err = cmp.Or(nameErr, err); err != nil {
 			return err
 		}
-		items[i] = ReservedItem{string(stack), in.Lease, value, in.Deliveries, in.Job, in.Unique}
+		items[i] = ReservedItem{
+			string(stack), in.Lease, value, in.Deliveries, in.Job, in.Unique, in.Ordered,
+		}
 	}
 	r.items = items
 	return nil

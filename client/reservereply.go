@@ -59,10 +59,11 @@ func (s *replyScanner) readItems() (items []ReservedItem) {
 		item.Value = s.readString(`,"value":"`)
 		item.Deliveries = s.readNumber(`,"deliveries":`)
 		item.Job = s.readNumber(`,"job":`)
-		if !s.skip("}") {
-			item.Unique = string(s.readString(`,"unique":"`))
-			s.expect("}")
+		if s.skip(`,"unique":`) {
+			item.Unique = string(s.readString(`"`))
 		}
+		item.Ordered = s.skip(`,"ordered":true`)
+		s.expect("}")
 		items = append(items, item)
 	}
 	s.expect(`],"empty":false}`)

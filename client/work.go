@@ -49,8 +49,8 @@ type WorkOptions struct {
 	// The default of MaxBackoff is at least Backoff.
 	Backoff, MaxBackoff time.Duration
 	// MaxDeliveries is the number of failed deliveries after which a job moves to the dead-letter
-	// stack NAME.dead. Zero means DefaultMaxDeliveries, unlike the command's --max-deliveries 0. A
-	// negative value means no limit, which an ordered job group needs if it must never skip a job.
+	// stack NAME.dead. A negative value means no limit. Zero means DefaultMaxDeliveries, unlike the
+	// command's --max-deliveries 0, but no limit for a job that is Job.Ordered.
 	MaxDeliveries int
 	// JobTimeout ends the context of a job after this time. The default is no limit. A function that
 	// keeps running still holds its lease, counts towards Concurrency, and is reported to OnError.
@@ -96,6 +96,9 @@ type Job struct {
 	Lease      uint64 // the lease ID, which is a fencing token: see Reserved.Lease
 	Deliveries uint64 // how many times the job was delivered, including this time
 	Unique     string // see Reserved.Unique
+	// Ordered reports whether the job has a GroupConcurrency of 1, so that its group waits for it. It
+	// is always false below cluster version 17.
+	Ordered bool
 
 	keeper keeper
 	staged staging
@@ -148,6 +151,7 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 	o.Concurrency, o.Lease = cmp.Or(o.Concurrency, 1), cmp.Or(o.Lease, DefaultLease)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, max(DefaultMaxBackoff, o.Backoff))
 	o.Backoff = min(max(0, cmp.Or(o.Backoff, DefaultBackoff)), o.MaxBackoff)
+	hasDefaultLimit := o.MaxDeliveries == 0
 	o.MaxDeliveries = max(0, cmp.Or(o.MaxDeliveries, DefaultMaxDeliveries))
 	if o.Worker == "" {
 		host, _ := os.Hostname() // if this fails, the PID alone still helps
@@ -173,5 +177,6 @@ func (c *Client) newWorker(stacks []string, do func(context.Context, *Job) error
 	return &worker{
 		WorkOptions: o, client: c, stacks: stacks, do: do, freed: make(chan struct{}, 1),
 		results: make(chan jobResult, o.Concurrency), fetchLimit: newFetchLimit(o.Lease, c.timeout),
+		hasDefaultLimit: hasDefaultLimit,
 	}, nil
 }

@@ -34,7 +34,7 @@ func (j *Job) checkOwnAck() error {
 	j.staged.mu.Lock()
 	defer j.staged.mu.Unlock()
 	if j.staged.commit.hasSuccessors() {
-		return GiveUp(ownAckError(j))
+		return giveUpUnlessOrdered(ownAckError(j))
 	}
 	return nil
 }

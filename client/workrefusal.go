@@ -91,10 +91,11 @@ func (w *worker) sendReduced(ctx context.Context, r jobResult, c commit, notice 
 }
 
 // giveUpRefused makes a job a dead letter after the cluster has refused what was to follow it. A
-// retry would repeat the job's effect, and would be refused again.
+// retry would repeat the job's effect, and would be refused again. But an ordered job is retried
+// all the same, because the follow-ups of its successors would overtake its own.
 func (w *worker) giveUpRefused(ctx context.Context, r jobResult, refusal error) {
-	cause := GiveUp(fmt.Errorf("the job succeeded, but the cluster refused its follow-ups or its "+
-		"part: %w", refusal))
+	cause := giveUpUnlessOrdered(fmt.Errorf("the job succeeded, but the cluster refused its "+
+		"follow-ups or its part: %w", refusal))
 	r.outcome = jobFailed
 	r, failure := w.fail(ctx, r, r.commit.job, cause)
 	w.sendReduced(ctx, r, commit{record: r.commit.record}, failure)

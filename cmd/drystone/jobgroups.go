@@ -105,7 +105,35 @@ func printGroups(c *cobra.Command, asJSON bool, groups []client.Group) error {
 			fmt.Sprint(group.Reserved), fmt.Sprint(group.Delayed), retry, errorCell(c, group.Error))
 	}
 	table.Print(c.OutOrStdout())
+	printHeldBack(c, groups)
 	return nil
+}
+
+// printHeldBack notes how many ordered groups wait for a retry, and names the group whose job has
+// failed most often.
+func printHeldBack(c *cobra.Command, groups []client.Group) {
+	var worst client.Group
+	count := 0
+	for _, group := range groups {
+		if !group.Ordered || group.Deliveries == 0 {
+			continue
+		}
+		count++
+		if group.Deliveries > worst.Deliveries {
+			worst = group
+		}
+	}
+	if count == 0 {
+		return
+	}
+	others := ""
+	if count > 1 {
+		others = fmt.Sprintf(", and %s by other jobs", words.Plural(count-1, "more group"))
+	}
+	c.PrintErrf("group %q is held back by job %d after %s%s\n", worst.Name, worst.Job,
+		words.Plural(int(worst.Deliveries), "failure"), others)
+	c.PrintErrf("Fix the cause, or skip the job with \"drystone cancel STACK --job %d\", which "+
+		"deletes it.\n", worst.Job)
 }
 
 // checkGroupName validates the value of --group. It rejects an empty name, which may come from an

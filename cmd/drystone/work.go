@@ -33,7 +33,8 @@ is served only when the earlier ones are empty.
 The job's value is on the command's standard input. Its environment has
 DRYSTONE_JOB_ID, DRYSTONE_JOB_STACK, DRYSTONE_JOB_LEASE, DRYSTONE_JOB_DELIVERIES
 and DRYSTONE_JOB_UNIQUE. Exit status 0 acknowledges the job; any other returns it
-with backoff, and is recorded as its error.
+with backoff, and is recorded as its error. A job with --group-concurrency 1 has
+no limit of deliveries, unless you give --max-deliveries.
 
 If the command cannot be started, or the reader of the output is gone, the worker
 exits with status 1, and the delivery is not counted. It retries after a
@@ -54,8 +55,8 @@ instead.
 
 ` + childProcessesHelp + `
 
-A job that fails because of such processes becomes a dead letter at once. With
---max-deliveries 0, it is retried.
+A job that fails because of such processes becomes a dead letter at once. It is
+retried if it has no limit of deliveries.
 
 A job can write to /dev/tty, but it fails if it reads from the terminal. So does
 a dash script with "set -m", if the worker runs in a terminal.
@@ -75,6 +76,9 @@ then pass --endpoints to "drystone ack".`,
 			// On the command line, 0 means no backoff, or no limit on deliveries. The client expects -1 for
 			// that, because it reads 0 as its default.
 			o.Backoff, o.MaxDeliveries = cmp.Or(o.Backoff, -1), cmp.Or(o.MaxDeliveries, -1)
+			if !c.Flags().Changed("max-deliveries") {
+				o.MaxDeliveries = 0 // selects the client's default, which spares ordered jobs
+			}
 			o.OnError = func(err error) { errorLine(err).print(c, g) }
 			stacks, program := args[:c.ArgsLenAtDash()], args[c.ArgsLenAtDash():]
 			if len(stacks) == 1 && strings.Contains(stacks[0], ",") {

@@ -94,8 +94,8 @@ func (r *jobRunner) run(ctx context.Context, j *client.Job) error {
 	case err == child.ErrLeftovers:
 		err = stderr.addTo(fmt.Errorf("%w; %s", err, leftoversAdvice))
 		// A retry would probably be stopped in the same way, and would repeat the work that is done. But
-		// a worker without a limit of deliveries must never skip a job.
-		if r.options.MaxDeliveries > 0 {
+		// a job without a limit of deliveries must never be skipped.
+		if limit := r.options.MaxDeliveries; limit > 0 || limit == 0 && !j.Ordered {
 			return client.GiveUp(err)
 		}
 	case err == context.DeadlineExceeded:
