@@ -54,7 +54,8 @@ func New(t testing.TB) *Store {
 	peers, http, redis := listen(t), listen(t), listen(t)
 	started, err := server.Start(server.Config{
 		Listener: http, Application: storeapi.Application, Routes: storehttp.Routes,
-		RESP: redis, NewRESP: storeresp.New, RESPWait: server.DefaultRESPWait, Embedded: true,
+		RESP: redis, NewRESP: storeresp.New, RESPWait: server.DefaultRESPWait, RESPRepliesEarly: true,
+		Embedded: true,
 		Node: node.Config{
 			ID: 1, Cluster: map[uint64]string{1: peers.Addr().String()}, PeerListener: peers,
 			Dir: dir, UnsafeNoFsync: true, SegmentBytes: segmentBytes, DiskTimeout: stallTimeout,

@@ -26,6 +26,7 @@ func (s *running) listen(ctx context.Context, c *server.Config) (err error) {
 	r := &s.plan.RESP
 	c.NewRESP = s.app.RESP
 	c.RESPWait = r.Wait
+	c.RESPRepliesEarly = !r.HasWait
 	// Add the address to the node's own names, in case it contains a host name.
 	c.Hosts = append(c.Hosts, r.Listen)
 	c.Node.AdvertiseRESP = s.plan.Advertised(r.Advertise, c.RESP.Addr().String())

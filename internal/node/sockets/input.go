@@ -2,6 +2,7 @@ package sockets
 
 import (
 	"net"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,6 +19,15 @@ func InputEnded(conn *net.TCPConn) bool {
 func HasUnreadInput(conn *net.TCPConn) bool {
 	isReadable, err := pollNow(conn, unix.POLLIN)
 	return err == nil && isReadable
+}
+
+// InputAge returns how long ago the kernel has last received data on a connection. It returns 0 if
+// the system does not record that, or the connection is closed.
+func InputAge(conn *net.TCPConn) (age time.Duration) {
+	if raw, err := conn.SyscallConn(); err == nil {
+		raw.Control(func(fd uintptr) { age = inputAge(int(fd)) })
+	}
+	return age
 }
 
 // pollNow reports whether poll(2) shows the event or a broken connection. It fails if this side has

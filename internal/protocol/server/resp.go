@@ -50,9 +50,10 @@ type Port struct {
 	TLS     *tls.Config // nil: the port has no TLS
 	// Plain counts a request that is served only because Config.AllowPlain is set. It is nil if
 	// AllowPlain is not set.
-	Plain     func()
-	HasTokens bool          // the node has a tokens file
-	Wait      time.Duration // how long a command waits in an outage; see Config.RESPWait
+	Plain        func()
+	HasTokens    bool          // the node has a tokens file
+	Wait         time.Duration // how long a command waits in an outage; see Config.RESPWait
+	RepliesEarly bool          // see Config.RESPRepliesEarly
 
 	Warnings *warning.Board
 	// MaxConnections returns the limit on the connections of all protocols together.
@@ -64,6 +65,7 @@ type Port struct {
 func (s *Server) serveRESP(c *Config, failed chan<- error) {
 	port := Port{Gateway: s.gateway, Log: s.log, HasTokens: c.Tokens != "", Wait: c.RESPWait}
 	port.Warnings, port.MaxConnections = s.warnings, s.conns.Max
+	port.RepliesEarly = c.RESPRepliesEarly
 	port.Leadership = s.node.Leadership
 	if s.keyring != nil {
 		port.TLS = s.keyring.HTTPServer()

@@ -110,6 +110,9 @@ type Config struct {
 	// RESPWait, if not 0, is how long its commands wait in an outage, in place of an error. Users get
 	// DefaultRESPWait.
 	RESPWait time.Duration
+	// RESPRepliesEarly is true if clients may time out before RESPWait, and resend their commands. A
+	// write that is not idempotent then gets an error first. It requires a RESPWait of over 6 s.
+	RESPRepliesEarly bool
 }
 
 // Routes registers custom HTTP routes, such as those of the built-in store. A service's operations

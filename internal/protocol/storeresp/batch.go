@@ -29,8 +29,9 @@ type planned struct {
 
 // step is one encoded store operation in a batch. A command may have several steps.
 type step struct {
-	operation *execution.Operation
-	end       int // the offset in batch.encoded at which the step ends
+	operation      *execution.Operation
+	end            int  // the offset in batch.encoded at which the step ends
+	unsafeToResend bool // see resend.go
 }
 
 // itemBytes is the approximate memory overhead of each command and each step in a batch.

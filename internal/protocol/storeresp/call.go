@@ -36,9 +36,12 @@ func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
 	switch {
 	case p.blocks:
 		woken, e = c.doBlocking(call, p)
+	case p.unsafeToResend, c.mustReply && p.waits:
+		e = c.runBeforeResend(call, p, began)
+		mayBeApplied := e == nil || e.Outcome == gateway.Unknown
+		c.mustReply = c.mustReply || mayBeApplied
 	case endsWithClient:
-		e = c.retryThroughOutage(c.departure.watch(c.socket), call, p)
-		c.departure.stop()
+		e = c.runUntilDeparture(call, p, began, 0)
 	default:
 		e = call.Do(context.Background())
 	}
@@ -64,12 +67,24 @@ func (c *conn) runCall(call *gateway.Call, p policy) *gateway.Error {
 	return nil
 }
 
-// retryThroughOutage runs a call. If the policy waits for the end of an outage, it retries a
-// refused call until the policy's timeout. It never retries a call whose outcome is unknown.
-func (c *conn) retryThroughOutage(
-	ctx context.Context, call *gateway.Call, p policy,
+// runUntilDeparture is like retryThroughOutage, but withdraws the call if its client leaves, or
+// after limit, unless that is 0. A withdrawn write is refused if it has not been sent to the log,
+// and otherwise has an unknown outcome.
+func (c *conn) runUntilDeparture(
+	call *gateway.Call, p policy, began time.Time, limit time.Duration,
 ) *gateway.Error {
-	lastRetryAt := time.Now().Add(p.timeout - 2*retryBackoff)
+	e := c.retryThroughOutage(c.departure.watch(c.socket, limit), call, p, began)
+	c.departure.stop()
+	return e
+}
+
+// retryThroughOutage runs a call. If the policy waits for the end of an outage, it retries a
+// refused call until the policy's timeout, counted from began. It never retries a call whose
+// outcome is unknown.
+func (c *conn) retryThroughOutage(
+	ctx context.Context, call *gateway.Call, p policy, began time.Time,
+) *gateway.Error {
+	lastRetryAt := began.Add(p.timeout - 2*retryBackoff)
 	for {
 		e := c.doWithoutRetry(ctx, call, p)
 		if e == nil || !c.retries(p, e) || time.Now().After(lastRetryAt) {
@@ -130,13 +145,13 @@ func (c *conn) doBlocking(call *gateway.Call, p policy) (woken bool, e *gateway.
 		return ""
 	}
 	waitEnds := time.Now().Add(call.Wait)
-	e = c.retryThroughOutage(ctx, call, p)
+	e = c.retryThroughOutage(ctx, call, p, time.Now())
 	for pendingHandover != nil && awaitHandoverEnd(ctx, pendingHandover) &&
 		!c.server.stopping.Load() {
 		pendingHandover = c.gate.BeginWoken()
 		if pendingHandover == nil {
 			call.Wait = max(time.Until(waitEnds), time.Millisecond)
-			e = c.retryThroughOutage(ctx, call, p)
+			e = c.retryThroughOutage(ctx, call, p, time.Now())
 		}
 	}
 	stopDelivery()

@@ -47,7 +47,8 @@
 // refused for a second, or that was blocked at a node that is cut off, is closed, so that its
 // client reconnects. For pops and blocking commands, during a planned stop, and with --resp-wait,
 // which is on by default, the node closes the connection instead of sending such an error:
-// outage.go has the table.
+// outage.go has the table. By default, a write that is not idempotent, such as INCR, still gets
+// UNKNOWN, because its client would resend it after a close (resend.go).
 //
 // # How to read it
 //
@@ -56,6 +57,7 @@
 //	memory, claims             what a connection may hold; its share of the budgets
 //	login, refusal             its token; its state after a refusal
 //	outage, call, stop         when a request waits, fails or is closed; carrying that out; a stop
+//	resend                     answering a write before its client times out and resends it
 //	handover                   holding back writes while the master changes as planned
 //	leaving, outbox, returns   whether a client has left; its unwritten items; putting them back
 //	commands, handle, plan     the connection's own commands; taking one; adding it to a batch

@@ -99,7 +99,7 @@ func (c *conn) runAlone(p *plan, key string) error {
 	b := p.batch
 	first, _ := b.startOf(len(b.commands))
 	own.encoded = bytes.Clone(b.step(first))
-	own.steps = []step{{b.steps[first].operation, len(own.encoded)}}
+	own.steps = []step{{operation: b.steps[first].operation, end: len(own.encoded)}}
 	p.discard()
 	c.flushPipeline()
 	c.pipeline.reset()
@@ -319,6 +319,9 @@ func (c *conn) finish(call *gateway.Call, group *commandGroup) {
 	elapsed := call.Finish()
 	if group.wait == 0 {
 		group.addTime(elapsed)
+		c.recordDuration(elapsed)
+	} else {
+		c.stalledFor = 0
 	}
 	c.format = formatter{}
 	c.callOptions = gateway.ProtocolOptions{}

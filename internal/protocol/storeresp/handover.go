@@ -3,6 +3,7 @@ package storeresp
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/drystone-store/drystone/internal/gateway"
 )
@@ -21,7 +22,9 @@ func (s *Server) hasWritesInFlight() bool {
 // or errHangUp if the client has left in the meantime.
 func (c *conn) awaitHandover() *gateway.Error {
 	for held := c.gate.Begin(c.out.send); held != nil; held = c.gate.Begin(c.out.send) {
+		heldAt := time.Now()
 		<-held
+		c.stalledFor += time.Since(heldAt)
 		if c.hasClosedAfterReply() {
 			return c.dropRest()
 		}

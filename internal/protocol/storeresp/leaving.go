@@ -2,6 +2,7 @@ package storeresp
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -63,34 +64,57 @@ func (c *conn) hasClosedAfterReply() bool {
 
 // departure detects that a client leaves while its request waits. It polls the socket only after
 // stalledClient, so a quick request costs no system call and no allocation.
-type departure struct {
+type departure struct{ watcher *watcher }
+
+// watcher is the state that a departure shares with its timer. It is reused for as long as requests
+// end before the timer fires.
+type watcher struct {
+	socket  *socket
 	left    context.Context
+	leave   func()
 	timer   *time.Timer
 	waiting atomic.Bool
+	endsAt  atomic.Int64 // the uptime at which left ends even if the client stays
 }
 
-// watch returns a context that ends if the client leaves before the call of stop.
-func (d *departure) watch(s *socket) context.Context {
-	if d.timer == nil {
-		left, leave := context.WithCancel(context.Background())
-		d.left, d.timer = left, time.AfterFunc(time.Hour, func() {
-			switch {
-			case !d.waiting.Load():
-			case s.hasEnded():
-				leave()
-			default:
-				d.timer.Reset(retryBackoff)
-			}
-		})
+// watch returns a context that ends if the client leaves before the call of stop. It also ends
+// after limit, unless that is 0.
+func (d *departure) watch(s *socket, limit time.Duration) context.Context {
+	if d.watcher == nil {
+		w := &watcher{socket: s}
+		w.left, w.leave = context.WithCancel(context.Background())
+		w.timer = time.AfterFunc(time.Hour, w.poll)
+		d.watcher = w
 	}
-	d.waiting.Store(true)
-	d.timer.Reset(stalledClient)
-	return d.left
+	w := d.watcher
+	firstPoll, endsAt := stalledClient, int64(math.MaxInt64)
+	if limit > 0 {
+		firstPoll = min(firstPoll, limit)
+		endsAt = uptime() + int64(limit)
+	}
+	w.endsAt.Store(endsAt)
+	w.waiting.Store(true)
+	w.timer.Reset(firstPoll)
+	return w.left
 }
 
 func (d *departure) stop() {
-	d.waiting.Store(false)
-	d.timer.Stop()
+	d.watcher.waiting.Store(false)
+	if !d.watcher.timer.Stop() {
+		d.watcher = nil // its context has ended, or a poll that is still running may end it
+	}
+}
+
+func (w *watcher) poll() {
+	if !w.waiting.Load() {
+		return
+	}
+	remaining := time.Duration(w.endsAt.Load() - uptime())
+	if remaining <= 0 || w.socket.hasEnded() {
+		w.leave()
+		return
+	}
+	w.timer.Reset(min(remaining, retryBackoff))
 }
 
 // pauses detects that the whole process has been paused, as in a suspended virtual machine. After a

@@ -15,7 +15,8 @@ import (
 // This file decides how long a request waits in an outage, and whether it then gets an error or its
 // connection is closed. Clients resend a command after their own timeout, so a write must get
 // UNKNOWN before that. But the workers of Celery and RQ exit on an error, while they survive a
-// closed connection. The first three rows apply with --resp-wait 0.
+// closed connection. The first three rows apply with --resp-wait 0, and the last one only if the
+// flag is not set.
 //
 //	request                  waits for     if it was not applied   if its outcome is unknown
 //	pops, with reads or not  10 s          close                   close
@@ -23,6 +24,7 @@ import (
 //	all others               2.5 s         an error                UNKNOWN
 //	all, with --resp-wait    that long     close                   close
 //	but ONCE                 that long     as in the rows above    UNKNOWN
+//	but INCR, LPUSH, ...     that long     close                   UNKNOWN, early (resend.go)
 //
 // A node that is stopping closes the connection instead of sending a refusal (stop.go). Whenever a
 // pop outside MULTI and ONCE gets no reply, the node waits for the pop's outcome, and puts the
@@ -53,6 +55,8 @@ type policy struct {
 	blocks     bool
 	putsBack   bool // the request has pops, whose items are put back if the client gets no reply
 	takesItems bool // the request gives items to the client, by a pop or a move
+
+	unsafeToResend bool // the request has a plain write that is not idempotent; see resend.go
 }
 
 // errHangUp means that the client gets no reply: writeError closes the connection instead.
@@ -78,6 +82,7 @@ func (c *conn) policyOf(r *commandGroup) policy {
 		pops := redis.IsPop(s.operation)
 		p.putsBack = p.putsBack || pops && r.key == ""
 		p.takesItems = p.takesItems || pops || s.operation.Waits && !s.operation.Read
+		p.unsafeToResend = p.unsafeToResend || s.unsafeToResend
 	}
 	// After a close, a client resends its whole pipeline. So look for other writes in the whole batch,
 	// and not only in this request.
@@ -101,7 +106,8 @@ func (c *conn) replyTo(p policy, e *gateway.Error) *gateway.Error {
 	switch {
 	case c.socket.killed.Load():
 		return errHangUp
-	case e == errBehindUnknown && c.server.Wait == 0 && p.blocks:
+	case c.mustReply && !p.blocks:
+	case e == errBehindUnknown && (c.server.Wait == 0 || c.mustReply) && p.blocks:
 		// Send an error instead of closing. After a close, the client would resend the whole pipeline,
 		// including the earlier command that may have been applied.
 		return unknownInPipeline("An earlier command in this pipeline has an unknown outcome.")

@@ -176,10 +176,7 @@ func TestWaitOutlastsAnOutage(t *testing.T) {
 	subscriber.run("SUBSCRIBE news", "…")
 	worker.send("BRPOP jobs 0")
 	r.awaitBlocked(1)
-	c.http(`POST /v1/faults {"cut":[1]}`, "", "20…")
-	poll.Eventually(t, "the loss of the leader", func() bool {
-		return statusOf(c.nodes[0]).LeaderID == 0
-	})
+	c.cutFirstNode()
 	r.send("LPUSH jobs a; PUBLISH news b")
 	left.send("SET withdrawn 1")
 	left.halfClose()

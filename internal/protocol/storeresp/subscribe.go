@@ -132,7 +132,7 @@ func (c *conn) addTopics(topics []pubsub.Topic) (added []bool, err error) {
 	p := c.defaultPolicy()
 	call.SetAnyTimeout(p.timeout)
 	call.Operation, call.Encoded = &subscribeOperation, dispatch.Operations.Encode(nil, redis.Clock{})
-	e := c.retryThroughOutage(context.Background(), &call, p)
+	e := c.retryThroughOutage(context.Background(), &call, p, time.Now())
 	// A node with a full disk forwards reads to the leader, so its own state may still lag. Wait until
 	// it has applied the log up to the read's index.
 	if e == nil {

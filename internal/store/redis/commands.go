@@ -22,8 +22,9 @@ type Command struct {
 	Since uint64
 	// HasHandler is set if a checked.Handler implements the command. A handler parses the arguments
 	// when the command is executed, not when it is planned.
-	HasHandler bool
-	findKeys   KeyFinder // may be nil
+	HasHandler    bool
+	findKeys      KeyFinder     // may be nil
+	notIdempotent ArgumentCheck // may be nil; see idempotence.go
 }
 
 // KeyFinder returns the keys that KeyPositions cannot describe. It receives the arguments after the

@@ -28,11 +28,13 @@ var dataRows = []*row{
 	handled(api.HandlersSince, "bitcount", -2, redis.Reads, redis.OneKey, bitCount),
 	handled(api.HandlersSince, "bitpos", -3, redis.Reads, redis.OneKey, bitPos),
 	handled(api.HandlersSince, "bitop", -4, redis.Writes,
-		redis.KeyPositions{First: 2, Last: -1, Step: 1}, bitOp),
+		redis.KeyPositions{First: 2, Last: -1, Step: 1}, bitOp).
+		notIdempotentIf(redis.OverwritesSource(2, 3)),
 
-	handled(api.HandlersSince, "zrangestore", -5, redis.Writes, redis.TwoKeys, zRangeStore),
+	handled(api.HandlersSince, "zrangestore", -5, redis.Writes, redis.TwoKeys, zRangeStore).
+		notIdempotentIf(redis.OverwritesSource(1, 2)),
 	handled(api.HandlersSince, "zdiffstore", -4, redis.Writes, redis.OneKey, zDiffStore).
-		withKeys(redis.CountedKeys(1)),
+		withKeys(redis.CountedKeys(1)).notIdempotentIf(redis.OverwritesSource(1, 4)),
 	handled(api.HandlersSince, "zunion", -3, redis.Reads, redis.NoKeys, zCombine(false)).
 		withKeys(redis.CountedKeys(0)),
 	handled(api.HandlersSince, "zinter", -3, redis.Reads, redis.NoKeys, zCombine(true)).
@@ -91,6 +93,12 @@ func handled(
 // fixed KeyPositions.
 func (r *row) withKeys(find redis.KeyFinder) *row {
 	r.Command.WithKeys(find)
+	return r
+}
+
+// notIdempotentIf is redis.Command.NotIdempotentIf for a row.
+func (r *row) notIdempotentIf(check redis.ArgumentCheck) *row {
+	r.Command.NotIdempotentIf(check)
 	return r
 }
 

@@ -8,7 +8,8 @@ import (
 )
 
 var bitCommands = []*redis.Command{
-	redis.Row("bitfield", -2, redis.Writes, redis.OneKey, planBitField(true)),
+	redis.Row("bitfield", -2, redis.Writes, redis.OneKey, planBitField(true)).
+		NotIdempotentIf(bitFieldIncrements),
 	redis.Row("bitfield_ro", -2, redis.Reads, redis.OneKey, planBitField(false)),
 }
 

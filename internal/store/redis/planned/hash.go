@@ -12,7 +12,8 @@ var hashCommands = []*redis.Command{
 	redis.Row("hmset", -4, redis.Writes, redis.OneKey,
 		planSetMembers(keyspace.Hash, false, redis.FormatOK)),
 	redis.Row("hsetnx", 4, redis.Writes, redis.OneKey,
-		planSetMembers(keyspace.Hash, true, formatSize)),
+		planSetMembers(keyspace.Hash, true, formatSize)).
+		NotIdempotent(),
 	redis.Row("hget", 3, redis.Reads, redis.OneKey,
 		planGetMembers(keyspace.Hash, true, formatFirst(writeFound))),
 	redis.Row("hmget", -3, redis.Reads, redis.OneKey,
@@ -29,8 +30,8 @@ var hashCommands = []*redis.Command{
 		planListMembers(keyspace.Hash, true, false, formatElements)),
 	redis.Row("hvals", 2, redis.Reads, redis.OneKey,
 		planListMembers(keyspace.Hash, false, true, formatElements)),
-	redis.Row("hincrby", 4, redis.Writes, redis.OneKey, planHIncrBy),
-	redis.Row("hincrbyfloat", 4, redis.Writes, redis.OneKey, planHIncrByFloat),
+	redis.Row("hincrby", 4, redis.Writes, redis.OneKey, planHIncrBy).NotIdempotent(),
+	redis.Row("hincrbyfloat", 4, redis.Writes, redis.OneKey, planHIncrByFloat).NotIdempotent(),
 	redis.Row("hscan", -3, redis.Reads, redis.OneKey,
 		planScanMembers(keyspace.Hash, redis.ReplyWriter.Bulk)),
 }

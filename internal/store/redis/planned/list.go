@@ -8,10 +8,12 @@ import (
 )
 
 var listCommands = []*redis.Command{
-	redis.Row("lpush", -3, redis.Writes, redis.OneKey, planPush(keyspace.Top, false)),
-	redis.Row("rpush", -3, redis.Writes, redis.OneKey, planPush(keyspace.Bottom, false)),
-	redis.Row("lpushx", -3, redis.Writes, redis.OneKey, planPush(keyspace.Top, true)),
-	redis.Row("rpushx", -3, redis.Writes, redis.OneKey, planPush(keyspace.Bottom, true)),
+	redis.Row("lpush", -3, redis.Writes, redis.OneKey, planPush(keyspace.Top, false)).NotIdempotent(),
+	redis.Row("rpush", -3, redis.Writes, redis.OneKey, planPush(keyspace.Bottom, false)).
+		NotIdempotent(),
+	redis.Row("lpushx", -3, redis.Writes, redis.OneKey, planPush(keyspace.Top, true)).NotIdempotent(),
+	redis.Row("rpushx", -3, redis.Writes, redis.OneKey, planPush(keyspace.Bottom, true)).
+		NotIdempotent(),
 	redis.Row("lpop", -2, redis.Writes, redis.OneKey, planPop(keyspace.Top)),
 	redis.Row("rpop", -2, redis.Writes, redis.OneKey, planPop(keyspace.Bottom)),
 	redis.Row("lmpop", -4, redis.Writes, redis.NoKeys, planLMPop).WithKeys(redis.CountedKeys(0)),
@@ -31,9 +33,9 @@ var listCommands = []*redis.Command{
 	redis.Row("lrange", 4, redis.Reads, redis.OneKey, planLRange),
 	redis.Row("lpos", -3, redis.Reads, redis.OneKey, planLPos),
 	redis.Row("lset", 4, redis.Writes, redis.OneKey, planLSet),
-	redis.Row("linsert", 5, redis.Writes, redis.OneKey, planLInsert),
-	redis.Row("ltrim", 4, redis.Writes, redis.OneKey, planLTrim),
-	redis.Row("lrem", 4, redis.Writes, redis.OneKey, planLRem),
+	redis.Row("linsert", 5, redis.Writes, redis.OneKey, planLInsert).NotIdempotent(),
+	redis.Row("ltrim", 4, redis.Writes, redis.OneKey, planLTrim).NotIdempotentIf(lTrimRemovesAgain),
+	redis.Row("lrem", 4, redis.Writes, redis.OneKey, planLRem).NotIdempotentIf(lRemHasCount),
 }
 
 func planPush(end keyspace.End, mustExist bool) redis.PlanFunc {

@@ -2,8 +2,9 @@ package planned
 
 import "github.com/drystone-store/drystone/internal/store/redis"
 
-var pubsubCommands = []*redis.Command{redis.Row("publish", 3, redis.Writes, redis.NoKeys,
-	planPublish)}
+var pubsubCommands = []*redis.Command{
+	redis.Row("publish", 3, redis.Writes, redis.NoKeys, planPublish).NotIdempotent(),
+}
 
 func planPublish(p *redis.Plan, a [][]byte) {
 	c := redis.Publish{Channel: p.StringOf(a[1]), Payload: p.StoredValue(a[2])}

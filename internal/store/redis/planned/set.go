@@ -21,7 +21,8 @@ var setCommands = []*redis.Command{
 	redis.Row("sdiff", -2, redis.Reads, redis.AllKeys, planCombineSets(redis.SetDifference)),
 	redis.Row("sunionstore", -3, redis.Writes, redis.AllKeys, planStoreSets(redis.SetUnion)),
 	redis.Row("sinterstore", -3, redis.Writes, redis.AllKeys, planStoreSets(redis.SetIntersection)),
-	redis.Row("sdiffstore", -3, redis.Writes, redis.AllKeys, planStoreSets(redis.SetDifference)),
+	redis.Row("sdiffstore", -3, redis.Writes, redis.AllKeys, planStoreSets(redis.SetDifference)).
+		NotIdempotentIf(redis.OverwritesSource(1, 3)),
 	redis.Row("sscan", -3, redis.Reads, redis.OneKey,
 		planScanMembers(keyspace.Set, redis.ReplyWriter.Bulk)),
 }

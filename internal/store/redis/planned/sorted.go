@@ -8,10 +8,11 @@ import (
 )
 
 var sortedCommands = []*redis.Command{
-	redis.Row("zadd", -4, redis.Writes, redis.OneKey, planZAdd(0)),
-	redis.Row("zincrby", 4, redis.Writes, redis.OneKey, planZAdd(redis.Increment)),
+	redis.Row("zadd", -4, redis.Writes, redis.OneKey, planZAdd(0)).NotIdempotentIf(zAddIncrements),
+	redis.Row("zincrby", 4, redis.Writes, redis.OneKey, planZAdd(redis.Increment)).NotIdempotent(),
 	redis.Row("zrem", -3, redis.Writes, redis.OneKey, planDeleteMembers(keyspace.SortedSet)),
-	redis.Row("zremrangebyrank", 4, redis.Writes, redis.OneKey, planZRemRange(redis.ByRank)),
+	redis.Row("zremrangebyrank", 4, redis.Writes, redis.OneKey, planZRemRange(redis.ByRank)).
+		NotIdempotentIf(zRemRangeRemovesAgain),
 	redis.Row("zremrangebyscore", 4, redis.Writes, redis.OneKey, planZRemRange(redis.ByScore)),
 	redis.Row("zremrangebylex", 4, redis.Writes, redis.OneKey, planZRemRange(redis.ByMember)),
 	redis.Row("zpopmin", -2, redis.Writes, redis.OneKey, planZPop(false)),
@@ -25,9 +26,9 @@ var sortedCommands = []*redis.Command{
 	redis.Row("bzmpop", -5, redis.Writes|redis.Blocking, redis.NoKeys, planBZMPop).
 		FromVersion(api.HandlersSince).WithKeys(redis.CountedKeys(1)),
 	redis.Row("zunionstore", -4, redis.Writes, redis.OneKey, planZStore(false)).
-		WithKeys(redis.CountedKeys(1)),
+		WithKeys(redis.CountedKeys(1)).NotIdempotentIf(redis.OverwritesSource(1, 3)),
 	redis.Row("zinterstore", -4, redis.Writes, redis.OneKey, planZStore(true)).
-		WithKeys(redis.CountedKeys(1)),
+		WithKeys(redis.CountedKeys(1)).NotIdempotentIf(redis.OverwritesSource(1, 3)),
 	redis.Row("zcard", 2, redis.Reads, redis.OneKey, planCountMembers(keyspace.SortedSet)),
 	redis.Row("zcount", 4, redis.Reads, redis.OneKey, planZCount(redis.ByScore)),
 	redis.Row("zlexcount", 4, redis.Reads, redis.OneKey, planZCount(redis.ByMember)),

@@ -11,7 +11,7 @@ import (
 )
 
 var streamCommands = []*redis.Command{
-	redis.Row("xadd", -5, redis.Writes, redis.OneKey, planXAdd),
+	redis.Row("xadd", -5, redis.Writes, redis.OneKey, planXAdd).NotIdempotent(),
 	redis.Row("xtrim", -4, redis.Writes, redis.OneKey, planXTrim),
 	redis.Row("xdel", -3, redis.Writes, redis.OneKey, planXDel),
 	redis.Row("xlen", 2, redis.Reads, redis.OneKey, planCountMembers(keyspace.Stream)),
