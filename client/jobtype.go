@@ -8,21 +8,22 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
 // checkStoredData refuses a job that has data in a struct without an exported field, at any depth.
-// JSON stores such a struct as {}, so a job without that text is not searched.
+// JSON stores such a struct as {}, unless it is embedded, so most jobs need no search.
 func checkStoredData(job reflect.Value, encoded []byte) error {
-	if !bytes.Contains(encoded, []byte("{}")) {
+	if !bytes.Contains(encoded, []byte("{}")) && !mayEmbedLostStruct(job) {
 		return nil
 	}
 	lost := findLostStruct(job)
 	if lost == nil {
 		return nil
 	}
-	e := invalidOptions(fmt.Sprintf("The type %v has no exported field, so the job would store it "+
-		"as {}, and its data would be lost.", lost))
+	e := invalidOptions(fmt.Sprintf("The type %v has no exported field, so JSON omits its data, "+
+		"and the job would lose that data.", lost))
 	e.Next = "Begin the names of the type's fields with capital letters, or give it a MarshalJSON. " +
 		"To leave a field out of the job, tag it with `json:\"-\"`."
 	return e
@@ -42,6 +43,9 @@ func findLostStruct(v reflect.Value) reflect.Type {
 		if hasStoredField, hasLostData := scanFields(v, nil); hasLostData && !hasStoredField {
 			return v.Type()
 		}
+		if lost := findLostEmbedding(v); lost != nil {
+			return lost
+		}
 		for field := range stablejson.FieldValues(v) {
 			if lost := findLostStruct(field); lost != nil {
 				return lost
@@ -58,6 +62,70 @@ func findLostStruct(v reflect.Value) reflect.Type {
 		}
 	}
 	return nil
+}
+
+// findLostEmbedding returns the type of an embedded struct of v that has data, but adds no field to
+// the JSON of v, or nil.
+func findLostEmbedding(v reflect.Value) reflect.Type {
+	for _, index := range opaqueEmbeddings(v.Type()) {
+		field, err := v.FieldByIndexErr(index) // it fails at a nil embedded pointer
+		if err != nil || field.IsZero() {
+			continue
+		}
+		field = reflect.Indirect(field)
+		if _, hasLostData := scanFields(field, nil); hasLostData {
+			return field.Type()
+		}
+	}
+	return nil
+}
+
+var embeddingsByType sync.Map // caches opaqueEmbeddings
+
+// opaqueEmbeddings returns the indexes of the embedded structs of t that have no field that JSON
+// stores. It ignores an unexported embedded type, which is as private as an unexported field.
+func opaqueEmbeddings(t reflect.Type) (indexes [][]int) {
+	if cached, ok := embeddingsByType.Load(t); ok {
+		return cached.([][]int)
+	}
+	for _, field := range reflect.VisibleFields(t) {
+		zero, isEmbedded := embeddedStruct(field, reflect.Zero(field.Type))
+		if !isEmbedded || !field.IsExported() || isSyncType(zero.Type()) || !isPromoted(t, field.Index) {
+			continue
+		}
+		if hasStoredField, _ := scanFields(zero, nil); !hasStoredField {
+			indexes = append(indexes, field.Index)
+		}
+	}
+	embeddingsByType.Store(t, indexes)
+	return indexes
+}
+
+// isPromoted reports whether no tag names or skips one of the embedded fields on a path within t.
+func isPromoted(t reflect.Type, index []int) bool {
+	for depth := range index {
+		if name, _, _ := strings.Cut(t.FieldByIndex(index[:depth+1]).Tag.Get("json"), ","); name != "" {
+			return false
+		}
+	}
+	return true
+}
+
+var embedsByJobType sync.Map // caches mayEmbedLostStruct
+
+// mayEmbedLostStruct reports whether a job's type contains a struct with opaqueEmbeddings.
+func mayEmbedLostStruct(job reflect.Value) bool {
+	if value := job.Elem(); value.Kind() == reflect.Interface && !value.IsNil() {
+		job = value.Elem()
+	}
+	if cached, ok := embedsByJobType.Load(job.Type()); ok {
+		return cached.(bool)
+	}
+	embeds := slices.ContainsFunc(jsonvalue.EncodedTypes(job.Type()), func(t reflect.Type) bool {
+		return t.Kind() == reflect.Struct && len(opaqueEmbeddings(t)) > 0
+	})
+	embedsByJobType.Store(job.Type(), embeds)
+	return embeds
 }
 
 // canHoldStruct reports whether a value of type t may be or contain a struct with data.

@@ -67,7 +67,20 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 	harmless.Any = []any{time.Unix(1, 0), map[string]big.Int{"a": *big.NewInt(1)}}
 	counter := new(atomic.Int64)
 	counter.Store(1)
+	type charge struct {
+		*Hidden
+		sync.Mutex
+		ID int
+	}
+	type private struct {
+		hidden
+		Hidden `json:"-"`
+		ID     int
+	}
+	locked := &charge{ID: 1}
+	locked.Lock()
 	refused := []any{
+		&charge{Hidden: &Hidden{1}}, []struct{ *charge }{{&charge{Hidden: &Hidden{1}}}},
 		outer{Order: 1, Amount: hidden{1}}, outer{ByTax: map[string]*hidden{"full": {1}}},
 		outer{Any: []any{1, map[string]any{"a": errors.New("a")}}}, struct{ *outer }{&outer{Any: counter}},
 		hidden{order: 1}, &hidden{1}, new(&hidden{1}), struct{ hidden }{hidden{1}},
@@ -80,7 +93,8 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 		struct{ *Hidden }{}, struct{ *Hidden }{&Hidden{}}, visible{}, partial{order: 1},
 		skipping{Cache: "a", visible: visible{1}}, tagged{1, hidden{}}, &encodedAsEmpty{cache: 1},
 		[]encodedAsEmpty{{1}}, time.Unix(1, 0), big.NewInt(1), *big.NewInt(1), "{}",
-		map[string]int{}, harmless, struct{ *outer }{},
+		map[string]int{}, harmless, struct{ *outer }{}, locked, &charge{Hidden: &Hidden{}},
+		private{hidden{1}, Hidden{1}, 1}, struct{ *charge }{},
 	}
 	jobs := NewJobs[any](nil, "jobs")
 	for _, value := range refused {

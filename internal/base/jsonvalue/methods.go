@@ -47,6 +47,13 @@ func typesWithin(t reflect.Type, opaque stablejson.Methods) (values, keys []refl
 	return values, keys
 }
 
+// EncodedTypes returns t and the types of the values in its JSON. It does not enter an interface,
+// or a type that encodes itself.
+func EncodedTypes(t reflect.Type) []reflect.Type {
+	values, _ := typesWithin(t, stablejson.Encodes)
+	return values
+}
+
 // DependsOnDialect reports whether two dialects may give different JSON for a value of type t.
 func DependsOnDialect(t reflect.Type) bool {
 	const anyMethod = stablejson.Encodes | stablejson.Decodes
