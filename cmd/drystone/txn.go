@@ -8,13 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/drystone-store/drystone/client"
+	"github.com/drystone-store/drystone/internal/base/jsonvalue"
 	"github.com/drystone-store/drystone/internal/command/cli"
 	"github.com/drystone-store/drystone/internal/store/native"
 )
@@ -55,8 +58,8 @@ For bytes that are not UTF-8, write a step's values in base64 with
 				deleted := slices.Concat(deletedStacks(branches.Then[:]), deletedStacks(branches.Else[:]))
 				before := lookUpStacks(ctx, cl, deleted, client.ReadOptions{})
 				defer before.cancel()
-				if err := cl.With(o).Write(ctx, "txn", text, &out); err != nil {
-					return err
+				if err := cl.With(o).Write(ctx, "txn", jsonvalue.Verbatim(text), &out); err != nil {
+					return withPosition(err, text)
 				}
 				w := g.RecordWrite(c, meta)
 				steps := branches.Then[:]
@@ -138,6 +141,21 @@ func readTxn(g *cli.Globals, c *cobra.Command, arg string) (
 		err = f
 	}
 	return text, steps, err
+}
+
+var byteOffset = regexp.MustCompile(`Invalid JSON at byte (\d+):`)
+
+// withPosition replaces the byte offset in a node's error about text by a line and a column.
+func withPosition(err error, text []byte) error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return err
+	}
+	if match := byteOffset.FindStringSubmatch(e.Detail); match != nil {
+		position, _ := strconv.Atoi(match[1]) // it counts from 1
+		e.Detail = strings.Replace(e.Detail, "byte "+match[1], formatPosition(text, position-1), 1)
+	}
+	return err
 }
 
 // formatPosition returns the line and the column of the byte at an offset, counted in characters

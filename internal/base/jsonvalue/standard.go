@@ -14,10 +14,18 @@ import (
 	"github.com/drystone-store/drystone/internal/base/stablejson"
 )
 
+// Verbatim is valid JSON that WriteStandard writes unchanged, if it is the whole value. So an offset
+// in its receiver's error is also an offset in the text.
+type Verbatim []byte
+
 // WriteStandard writes v as json.Marshal does, for a job or a call by name. It does not escape <, >
 // and &. Like the dialect stablejson.Current, it also calls the encoding methods that json.Marshal
 // skips although json.Unmarshal calls their counterparts.
 func WriteStandard(to io.Writer, v any) error {
+	if text, isVerbatim := v.(Verbatim); isVerbatim {
+		_, err := to.Write(text)
+		return err
+	}
 	if maySkipMethods(reflect.ValueOf(v), 0) {
 		return jsonv2.MarshalWrite(to, v, standardOptions, skippedMethodsOption)
 	}
