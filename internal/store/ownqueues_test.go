@@ -144,7 +144,6 @@ func TestDeleteKeepsNames(t *testing.T) {
 			s.ctx.Version = version
 			finishKeptJob(s)
 			s.call("lpush q b")
-			earlier := s.Snapshot()
 			s.do(evalOf("redis.call('del', 'q') while true do end")) // it is undone
 			if deleted, exists := s.call(command), s.call("exists q"); deleted != ":1" || exists != ":0" {
 				t.Errorf("%s returns %s, and then EXISTS returns %s", command, deleted, exists)
@@ -158,8 +157,20 @@ func TestDeleteKeepsNames(t *testing.T) {
 			if s.request(keptPush).Duplicate {
 				t.Errorf("version %d: after %s, the name does not expire", version, command)
 			}
-			restored(t, earlier)
 		}
+	}
+}
+
+func TestDeleteSharesNoNamesWithSnapshot(t *testing.T) {
+	s := newCurrentStore(t)
+	finishKeptJob(s)
+	s.call("lpush q b")
+	earlier := s.Snapshot()
+	s.call("del q")
+	s.pass(60_000)
+	s.Store = restored(t, earlier)
+	if kept := s.firstQueue().Kept; kept != 1 {
+		t.Errorf("the snapshot has %d kept names", kept)
 	}
 }
 
