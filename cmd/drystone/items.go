@@ -68,7 +68,8 @@ func (r itemRange) list(
 	snapshot := newItemSnapshot(r)
 	defer snapshot.close()
 	err = snapshot.load(ctx, cl)
-	if errors.Is(err, &client.Error{Code: "bad_parameter"}) {
+	if errors.Is(err, &client.Error{Code: "bad_parameter"}) ||
+		errors.Is(err, &client.Error{Code: "overload"}) {
 		return r.listByOffsets(ctx, cl, visit)
 	}
 	if err != nil {
@@ -77,8 +78,9 @@ func (r itemRange) list(
 	return snapshot.eachPage(visit)
 }
 
-// listByOffsets is like list, for a node of release 0.15, which cannot export only the waiting
-// items. It returns an error if the stack has changed between two pages.
+// listByOffsets is like list, for a node that is busy with other exports, or is of release 0.15 and
+// cannot export only the waiting items. It returns an error if the stack has changed between two
+// pages.
 func (r itemRange) listByOffsets(
 	ctx context.Context, cl *client.Client, visit func(client.ListedItems) error,
 ) error {
@@ -87,8 +89,8 @@ func (r itemRange) listByOffsets(
 		return err
 	}
 	return cli.Errorf("the stack changed while it was read, so values may be missing or duplicated").
-		WithNext("Discard the output. Upgrade the nodes, or stop the stack's producers and workers, " +
-			"and list it again.")
+		WithNext("Discard the output. List it again once the nodes are upgraded and other exports " +
+			"have ended, or stop the stack's producers and workers first.")
 }
 
 // itemPass summarizes one pass over the pages of a range.

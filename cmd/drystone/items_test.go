@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -20,6 +21,8 @@ type memoryNode struct {
 	url string
 
 	service *webtest.Service
+	// refuseExport, unless it is nil, gets each request for an export, and may answer it.
+	refuseExport func(http.ResponseWriter, *http.Request) (hasAnswered bool)
 }
 
 // newMemoryNode starts one. before is called ahead of each request of a command; it may be nil.
@@ -30,6 +33,9 @@ func newMemoryNode(t *testing.T, before func(*memoryNode, *http.Request)) *memor
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if before != nil {
 			before(n, r)
+		}
+		if r.URL.Path == "/v1/export" && n.refuseExport != nil && n.refuseExport(w, r) {
+			return
 		}
 		n.api.ServeHTTP(w, r)
 	}))
@@ -108,26 +114,45 @@ func TestItemsOfALongRange(t *testing.T) {
 	}
 }
 
-// With a node of release 0.15, stack items fails if the stack changed between two pages, and only
-// then.
-func TestItemsByOffsets(t *testing.T) {
+func TestItemsByOffsetsFromRelease015(t *testing.T) {
+	testItemsByOffsets(t, func(w http.ResponseWriter, r *http.Request) bool {
+		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "only_waiting", "unknown", 1)
+		return false
+	})
+}
+
+func TestItemsByOffsetsBesideOtherExports(t *testing.T) {
+	testItemsByOffsets(t, func(w http.ResponseWriter, _ *http.Request) bool {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		io.WriteString(w, `{"code":"overload","status":503,"outcome":"not_applied","retry_safe":true}`)
+		return true
+	})
+}
+
+// testItemsByOffsets checks that, without an export, stack items fails if the stack changed between
+// two pages, and only then.
+func testItemsByOffsets(t *testing.T, refuse func(http.ResponseWriter, *http.Request) bool) {
 	t.Parallel()
 	const count = itemsPage + 10
 	for steps, want := range map[string]int{
 		popStep: 1, popStep + "," + pushStep: 1, `{"do":"put","key":"other","value":"x"}`: 0,
 	} {
-		var once sync.Once
-		n := newMemoryNode(t, func(n *memoryNode, r *http.Request) {
-			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "only_waiting", "unknown", 1)
-			if r.URL.Query().Get("offset") == strconv.Itoa(itemsPage) {
-				once.Do(func() { n.txn(steps) })
+		t.Run(steps, func(t *testing.T) {
+			t.Parallel()
+			var once sync.Once
+			n := newMemoryNode(t, func(n *memoryNode, r *http.Request) {
+				if r.URL.Query().Get("offset") == strconv.Itoa(itemsPage) {
+					once.Do(func() { n.txn(steps) })
+				}
+			})
+			n.refuseExport = refuse
+			n.newLongStack(count)
+			out, errs, status := drystone(t, "--endpoints", n.url, "stack", "items", "s")
+			if status != want || strings.Contains(errs, "the stack changed") != (want != 0) ||
+				want == 0 && strings.Count(out, "\n") != count {
+				t.Errorf("%s between the pages: exit status %d, %q", steps, status, errs)
 			}
 		})
-		n.newLongStack(count)
-		out, errs, status := drystone(t, "--endpoints", n.url, "stack", "items", "s")
-		if status != want || strings.Contains(errs, "the stack changed") != (want != 0) ||
-			want == 0 && strings.Count(out, "\n") != count {
-			t.Errorf("%s between the pages: exit status %d, %q", steps, status, errs)
-		}
 	}
 }
