@@ -80,7 +80,7 @@ func formatLimitWarning(r *client.ImportReport) string {
 }
 
 // formatMergeNotes describes the pauses and limits that a merge adds to existing stacks, and the
-// unique jobs that it leaves out.
+// unique jobs whose names are taken.
 func formatMergeNotes(r *client.ImportResult) (text string) {
 	if count := len(r.Paused) + int(r.OtherPaused); count > 0 {
 		text += fmt.Sprintf("note: --merge pauses %s that the input has as paused: %s\n"+
@@ -91,15 +91,27 @@ func formatMergeNotes(r *client.ImportResult) (text string) {
 		text += fmt.Sprintf("note: --merge sets the input's limit on %s without one: %s\n",
 			words.Plural(count, "existing stack"), formatObjects(r.Limited, count))
 	}
-	if r.NamesTaken > 0 {
+	if r.LeftOut > 0 {
 		text += fmt.Sprintf("note: --merge leaves out %s whose unique name is taken by a job that is "+
-			"pending or done:\n", words.Plural(int(r.NamesTaken), "job"))
-		for _, job := range r.FirstNamesTaken {
-			text += fmt.Sprintf("  %q in the stack %q\n", job.Unique, job.Stack)
-		}
-		if more := int(r.NamesTaken) - len(r.FirstNamesTaken); more > 0 {
-			text += fmt.Sprintf("  and %d more\n", more)
-		}
+			"pending or done:\n", words.Plural(int(r.LeftOut), "job"))
+		text += formatJobs(r.FirstLeftOut, int(r.LeftOut))
+	}
+	if added := int(r.NamesTaken - r.LeftOut); added > 0 {
+		text += fmt.Sprintf("warning: --merge adds %s whose unique name belongs to a dead, removed or "+
+			"running job, so the work may run twice:\n", words.Plural(added, "job"))
+		text += formatJobs(r.FirstNamesTaken, added)
+		text += "  Before a requeue, look for these names in `drystone dead STACK --json`.\n"
+	}
+	return text
+}
+
+// formatJobs returns a line for each job in first, and one for the rest of count jobs.
+func formatJobs(first []client.ImportJob, count int) (text string) {
+	for _, job := range first {
+		text += fmt.Sprintf("  %q in the stack %q\n", job.Unique, job.Stack)
+	}
+	if more := count - len(first); more > 0 {
+		text += fmt.Sprintf("  and %d more\n", more)
 	}
 	return text
 }

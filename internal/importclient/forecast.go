@@ -21,7 +21,7 @@ func (r *importRun) compare(action string, b *importBatch) (reply importReply, _
 	}
 	if reply.Report != nil {
 		r.result.addGroups(reply.Report)
-		r.result.addDuplicates(reply.Report)
+		r.result.addJobs(reply.Report)
 	}
 	r.noteDiffering(b, reply.Differing)
 	return reply, nil

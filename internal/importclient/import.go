@@ -20,9 +20,8 @@ type Cluster interface {
 	ID() string
 	// Quota returns the size of the data and its quota in bytes. A quota of 0 means no limit.
 	Quota(ctx context.Context) (used, quota uint64, err error)
-	// IsNameTaken reports whether a job with the same unique name is still to run, or is done and
-	// keeps the name. It is called concurrently.
-	IsNameTaken(ctx context.Context, job Job) (bool, error)
+	// LookUpName returns the state of a job's unique name. It is called concurrently.
+	LookUpName(ctx context.Context, job Job) (NameState, error)
 	// ExportStack writes an export of a stack in database 0 to w, with its details.
 	ExportStack(ctx context.Context, w io.Writer, stack string) error
 }
@@ -80,8 +79,10 @@ type Result struct {
 	Differing       uint64
 	FirstDiffering  []Object
 	OverQuotaBytes  uint64
-	NamesTaken      uint64
-	FirstNamesTaken []Job
+	NamesTaken      uint64 // the jobs that are added or left out
+	FirstNamesTaken []Job  // the first that are added
+	LeftOut         uint64
+	FirstLeftOut    []Job
 	NamesUnchecked  uint64
 
 	Resumed, AlreadyDone, Partial bool

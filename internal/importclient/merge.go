@@ -10,14 +10,17 @@ import (
 // and pauses the stacks that the input has as paused.
 const safeMergesSince = 17
 
-// checkMerge returns an error if a merge would deliver a job twice, or a job that the input holds
-// back. It follows the check of all batches.
+// checkMerge returns an error if a merge would deliver a job twice or out of order, or a job that
+// the input holds back. It follows the check of all batches.
 func (r *importRun) checkMerge() error {
 	if r.options.Mode != Merge || r.input.stages&importStages[typeStack] == 0 {
 		return nil
 	}
-	if err := r.checkRepetition(); err != nil || r.last.ClusterVersion >= safeMergesSince {
+	if err := r.checkRepetition(); err != nil {
 		return err
+	}
+	if r.last.ClusterVersion >= safeMergesSince {
+		return r.checkGroupOrder()
 	}
 	if len(r.result.Unpaused) > 0 {
 		return &Error{Detail: fmt.Sprintf("the input has the stack %s as paused, and a merge cannot "+
@@ -25,6 +28,24 @@ func (r *importRun) checkMerge() error {
 			r.result.Unpaused[0], safeMergesSince)}
 	}
 	return r.checkNames()
+}
+
+// checkGroupOrder lets the cluster check the unique jobs, which the first check has stripped. The
+// cluster refuses a batch that would reorder an ordered group, and that must happen before any
+// batch is written. A dry run sends the jobs anyway.
+func (r *importRun) checkGroupOrder() error {
+	mayHaveTwins := r.input.uniqueJobs > 0 && (r.result.Merged > 0 || r.last.Position > 0)
+	if !mayHaveTwins || r.options.DryRun {
+		return nil
+	}
+	stripOthers := func(p *importPart) {
+		if p.of != typeStack {
+			p.strip()
+		}
+	}
+	return r.eachBatch("checking names", stripOthers, func(b *importBatch) error {
+		return r.send(checkPath, r.checkAction(), b)
+	})
 }
 
 // checkRepetition returns an error if the input was imported before, and has jobs for a stack that
@@ -38,7 +59,7 @@ func (r *importRun) checkRepetition() error {
 	sinceEver.last.Op = 0
 	var reply importReply
 	err := sinceEver.request(checkPath, "advance", &importBatch{}, &reply)
-	if err != nil || !reply.Finished {
+	if err != nil || !reply.Finished || reply.NoEarlierJobs {
 		return err
 	}
 	r.isRepeated = true

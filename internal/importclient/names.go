@@ -47,6 +47,16 @@ const (
 // Job identifies a unique job of an import.
 type Job struct{ Stack, Unique string }
 
+// NameState is what a stack holds under a unique name.
+type NameState int
+
+// The states of a unique name.
+const (
+	NameIsFree  NameState = iota
+	NameIsTaken           // its job is pending, or was acknowledged and keeps it
+	NameIsLost            // its job is dead or was removed, so a merge brings it back
+)
+
 // uniqueJobs yields the name of each unique job in a part. It skips the other Redis databases, in
 // which no push checks a name.
 func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
@@ -77,7 +87,7 @@ func (p *importPart) uniqueJobs(yield func(name []byte) bool) {
 }
 
 // checkNames returns an error if a job of a merge has a unique name that is taken, or if the names
-// cannot be read.
+// cannot be read. It adds the jobs whose names are lost to the result.
 func (r *importRun) checkNames() error {
 	if r.input.uniqueJobs == 0 {
 		return nil
@@ -153,12 +163,13 @@ type nameCheck struct {
 	// exported is the stack of the last export, and takenNames has the sorted hashes of its names.
 	exported   string
 	takenNames []uint64
+	keptNames  []uint64 // likewise, of the kept names that are not done
 }
 
 type nameLookup struct {
 	Job
-	isTaken bool
-	err     error
+	state NameState
+	err   error
 }
 
 func (c *nameCheck) beginStack(name string) {
@@ -223,7 +234,12 @@ func (c *nameCheck) loadExport(stack string) {
 
 // compareWithExport looks for l's unique name in an export of its stack, and records the result.
 func (c *nameCheck) compareWithExport(l nameLookup) {
-	_, l.isTaken = slices.BinarySearch(c.takenNames, maphash.String(c.seed, l.Unique))
+	hash := maphash.String(c.seed, l.Unique)
+	if _, isTaken := slices.BinarySearch(c.takenNames, hash); isTaken {
+		l.state = NameIsTaken
+	} else if _, isKept := slices.BinarySearch(c.keptNames, hash); isKept {
+		l.state = NameIsLost
+	}
 	c.record(l)
 }
 
@@ -234,7 +250,7 @@ func (c *nameCheck) flush() {
 	var running sync.WaitGroup
 	for i := range c.lookups {
 		l := &c.lookups[i]
-		running.Go(func() { l.isTaken, l.err = c.run.cluster.IsNameTaken(ctx, l.Job) })
+		running.Go(func() { l.state, l.err = c.run.cluster.LookUpName(ctx, l.Job) })
 	}
 	running.Wait()
 	for _, l := range c.lookups {
@@ -245,7 +261,12 @@ func (c *nameCheck) flush() {
 
 func (c *nameCheck) record(l nameLookup) {
 	c.err = cmp.Or(c.err, l.err)
-	if l.isTaken {
+	// A resumed run may find the kept names that it has imported itself, ahead of their jobs.
+	if l.state == NameIsLost && !c.run.result.Resumed {
+		row := nodeReportRow{Name: []byte(l.Stack), Unique: []byte(l.Unique)}
+		c.run.result.addJobs(&nodeReport{Twins: []nodeReportRow{row}})
+	}
+	if l.state == NameIsTaken {
 		c.taken++
 		c.firstTaken = cmp.Or(c.firstTaken, l.Job)
 	}
@@ -256,6 +277,7 @@ func (c *nameCheck) record(l nameLookup) {
 func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 	c.exported = ""
 	c.takenNames = nil
+	c.keptNames = nil
 	var exporting sync.WaitGroup
 	defer exporting.Wait()
 	ctx, cancel := context.WithCancel(c.run.ctx)
@@ -282,6 +304,7 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 		if err == io.EOF {
 			c.exported = stack
 			slices.Sort(c.takenNames)
+			slices.Sort(c.keptNames)
 			return nil
 		} else if err != nil {
 			return err
@@ -297,6 +320,8 @@ func (c *nameCheck) readExisting(stack string, maxBytes int64) error {
 		for _, kept := range line.Kept {
 			if kept.Done {
 				c.takenNames = append(c.takenNames, maphash.String(c.seed, kept.Name))
+			} else {
+				c.keptNames = append(c.keptNames, maphash.String(c.seed, kept.Name))
 			}
 		}
 	}

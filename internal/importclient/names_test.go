@@ -61,6 +61,7 @@ func TestImportNamesTaken(t *testing.T) {
 	for _, name := range []string{"waiting", "reserved", "kept", "delayed"} {
 		want = append(want, client.ImportJob{Stack: "s", Unique: name})
 	}
+	added := []client.ImportJob{{Stack: "s", Unique: "dead"}, {Stack: "s", Unique: "dead kept"}}
 	for name, others := range map[string]int{"lookups": 0, "both": 254, "export": 5000} {
 		t.Run(name, func(t *testing.T) {
 			n := newImportNode(t)
@@ -85,7 +86,8 @@ func TestImportNamesTaken(t *testing.T) {
 			n.isHeld = false
 			for _, o.DryRun = range []bool{true, false} {
 				r := n.mustImport(text, o)
-				if r.NamesTaken != 4 || !slices.Equal(r.FirstNamesTaken, want) || reads.Load() > 0 {
+				if r.LeftOut != 4 || !slices.Equal(r.FirstLeftOut, want) || reads.Load() > 0 ||
+					r.NamesTaken != 6 || !slices.Equal(r.FirstNamesTaken, added) {
 					t.Errorf("%+v after %d reads", r, reads.Load())
 				}
 			}
@@ -142,7 +144,7 @@ func TestImportNamesAfterResuming(t *testing.T) {
 		{Stack: "s", Unique: "job0"}, {Stack: "s", Unique: "job4199"}, {Stack: "s", Unique: "job0"},
 	}
 	size, err := n.Size(t.Context(), "s", client.ReadOptions{})
-	if r.NamesTaken != 3 || !slices.Equal(r.FirstNamesTaken, want) || size != 4201 { // job1 twice
+	if r.LeftOut != 3 || !slices.Equal(r.FirstLeftOut, want) || size != 4201 { // job1 twice
 		t.Errorf("%+v leaves %d jobs, %v", r, size, err)
 	}
 }
@@ -180,7 +182,7 @@ func TestImportNamesOfSeveralStacks(t *testing.T) {
 	text := uniqueJobLines(300) + second.Replace(uniqueJobLines(300))
 	n.mustImport(text, client.ImportOptions{})
 	o := client.ImportOptions{Mode: client.ImportMerge, Restart: true}
-	if r := n.mustImport(text, o); r.NamesTaken != 600 || len(r.FirstNamesTaken) != 10 {
+	if r := n.mustImport(text, o); r.LeftOut != 600 || len(r.FirstLeftOut) != 10 {
 		t.Errorf("%+v", r)
 	}
 	n.isHeld = true

@@ -52,6 +52,8 @@ type nodeReport struct {
 	OtherLimited    uint64 `json:"other_limited"`
 	Duplicates      []nodeReportRow
 	OtherDuplicates uint64 `json:"other_duplicates"`
+	Twins           []nodeReportRow
+	OtherTwins      uint64 `json:"other_twins"`
 }
 
 type nodeReportRow struct {
@@ -86,13 +88,20 @@ func (r *Report) addStacks(more *nodeReport) {
 	r.OtherLimited += more.OtherLimited + addReportRows(&r.Limited, more.Limited)
 }
 
-func (r *Result) addDuplicates(more *nodeReport) {
-	r.NamesTaken += uint64(len(more.Duplicates)) + more.OtherDuplicates
-	for _, row := range more.Duplicates {
-		if len(r.FirstNamesTaken) < maxImportNames {
-			r.FirstNamesTaken = append(r.FirstNamesTaken, Job{string(row.Name), string(row.Unique)})
-		}
+func (r *Result) addJobs(more *nodeReport) {
+	leftOut := uint64(len(more.Duplicates)) + more.OtherDuplicates
+	r.LeftOut += leftOut
+	r.NamesTaken += leftOut + uint64(len(more.Twins)) + more.OtherTwins
+	r.FirstLeftOut = appendJobs(r.FirstLeftOut, more.Duplicates)
+	r.FirstNamesTaken = appendJobs(r.FirstNamesTaken, more.Twins)
+}
+
+// appendJobs appends the jobs of rows to a list until it is full.
+func appendJobs(list []Job, rows []nodeReportRow) []Job {
+	for _, row := range rows[:min(len(rows), maxImportNames-len(list))] {
+		list = append(list, Job{string(row.Name), string(row.Unique)})
 	}
+	return list
 }
 
 // addReportRows appends rows to a list until it is full, and returns how many it has left out.

@@ -43,6 +43,7 @@ type importReply struct {
 	Position, Op, Conflict uint64
 	Changed                []uint64
 	Finished               bool
+	NoEarlierJobs          bool `json:"no_earlier_jobs"`
 	Report                 *nodeReport
 	Mode                   Mode
 	MaxValueBytes          uint64 `json:"max_value_bytes"`
@@ -226,15 +227,19 @@ func (r *importRun) eachBatch(
 	return flush()
 }
 
+// checkAction returns the action for the check of a batch.
+func (r *importRun) checkAction() string {
+	if r.options.Restart {
+		return "restart"
+	}
+	return "advance"
+}
+
 func (r *importRun) check(b *importBatch) error {
 	if b.end() <= r.last.Position {
 		return nil
 	}
-	action := "advance"
-	if r.options.Restart {
-		action = "restart"
-	}
-	if err := r.send(checkPath, action, b); err != nil {
+	if err := r.send(checkPath, r.checkAction(), b); err != nil {
 		return err
 	}
 	sum, more := &r.result, &r.last
@@ -312,6 +317,9 @@ func (r *importRun) request(path, action string, b *importBatch, reply *importRe
 			query.Set(name, strconv.FormatUint(n, 10))
 		}
 	}
+	if r.options.Mode == Merge && r.last.ClusterVersion >= safeMergesSince {
+		query.Set("skip_duplicates", "true")
+	}
 	return r.cluster.Send(r.ctx, Request{path, query, b.body, path == importPath}, reply)
 }
 
@@ -327,9 +335,13 @@ func (r *importRun) send(path, action string, b *importBatch) error {
 			r.result.Report = Report{}
 			r.result.addGroups(r.last.Report)
 			r.result.addStacks(r.last.Report)
+		}
+		if r.last.Report != nil && r.last.ClusterVersion >= safeMergesSince { // else see checkNames
 			r.result.NamesTaken = 0
 			r.result.FirstNamesTaken = nil
-			r.result.addDuplicates(r.last.Report)
+			r.result.LeftOut = 0
+			r.result.FirstLeftOut = nil
+			r.result.addJobs(r.last.Report)
 		}
 	}
 	if r.last.Finished && r.input.id != "" {

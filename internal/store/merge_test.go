@@ -16,9 +16,11 @@ import (
 	"github.com/drystone-store/drystone/internal/store/native"
 )
 
-// uniquePart returns a part of the stack "q" with one job, whose value is its unique name.
+// uniquePart returns a part of the stack "q" with one job, whose value is its unique name. The job
+// holds a name of several bytes while it is reserved.
 func uniquePart(name string, continues bool) []byte {
-	member := codec.AppendBool(codec.AppendString([]byte{0, 0, 0x40}, name), false)
+	keeps := len(name) > 1
+	member := codec.AppendBool(codec.AppendString([]byte{0, 0, 0x40}, name), keeps)
 	return importPart(keyspace.Stack, continues, 0, string(member), name)
 }
 
@@ -39,6 +41,13 @@ func TestMergeRulesNeedTheirVersion(t *testing.T) {
 
 		b.ID = importItem(2, 0, 0).ID
 		b.Parts[5] = 2 // the mark of a paused stack
+		b.SkipsDuplicates = true
+		if !isSafe {
+			if r := s.write(importer.Write.Encode(nil, &b)); r.Code != execution.BadRequest {
+				t.Errorf("version %d: %+v", version, r)
+			}
+			b.SkipsDuplicates = false
+		}
 		s.wantPosition(b, 1)
 		s.wantItems("q", map[bool]string{true: "a", false: "a a a"}[isSafe], 0)
 		if strings.Contains(exported(s.moment()), `"paused":true`) != isSafe {
@@ -59,6 +68,7 @@ func TestMergeOfUniqueJobsAgainstModel(t *testing.T) {
 			var position, duplicates uint64
 			for range 1 + r.IntN(4) {
 				b := importer.Batch{ID: importItem(input, 0, 0).ID, Mode: importer.Merge, From: position}
+				b.SkipsDuplicates = true
 				for range 1 + r.IntN(6) {
 					name := fmt.Sprint(r.IntN(12))
 					b.Parts = append(b.Parts, uniquePart(name, position > 0)...)
@@ -82,4 +92,23 @@ func TestMergeOfUniqueJobsAgainstModel(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A client that does not expect jobs to be left out reports each duplicate as added.
+func TestMergeLeavesOutNothingUnasked(t *testing.T) {
+	s := newCurrentStore(t)
+	b := importItem(1, 0, 0)
+	b.Parts = uniquePart("a", false)
+	s.wantPosition(b, 1)
+
+	b.ID = importItem(2, 0, 0).ID
+	if r := s.write(importer.Write.Encode(nil, &b)); r.Code != execution.DuplicateJob {
+		t.Errorf("the first batch gets %+v", r)
+	}
+	b.Parts = uniquePart("b", false)
+	s.wantPosition(b, 1)
+	b.From = 1
+	b.Parts = uniquePart("a", true)
+	s.wantPosition(b, 2)
+	s.wantItems("q", "a b a", 0)
 }

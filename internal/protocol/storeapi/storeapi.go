@@ -164,6 +164,16 @@ func replyError(
 		return gateway.Errorf(gateway.CodeBadRequest, "This input was imported before, so a merge "+
 			"would add its jobs to the stack %s a second time.", words.Quote(name)).
 			Advise("To add the jobs again, restart the import (--restart, or action=restart).")
+	case execution.DuplicateJob:
+		return gateway.Errorf(gateway.CodeBadRequest, "The stack %s already has a unique job of the "+
+			"input, or has finished it, so the merge would run that job twice.", words.Quote(name)).
+			Advise("Upgrade the client and merge again, which leaves such jobs out (skip_duplicates).")
+	case execution.GroupReordered:
+		return gateway.Errorf(gateway.CodeBadRequest, "The stack %s already has a unique job of an "+
+			"ordered group of the input, and the merge would put the group's later jobs ahead of it.",
+			words.Quote(name)).
+			Advise("Let the workers finish the stack's own jobs, and merge again. If those jobs do not " +
+				"keep their names, remove them from the input first.")
 	case execution.TooLarge:
 		return gateway.NewError(api.CodeValueTooLarge, "A value exceeds the setting max_value_bytes.")
 	}

@@ -41,8 +41,8 @@ import (
 //
 // The field report lists the consumer groups that have already read past some of the imported
 // entries, the stacks whose pause or limit the import changes, and the unique jobs that a merge
-// leaves out. Their names are in base64. The report of /v1/import/check covers only the batch that
-// was checked. The report of /v1/import covers all batches so far.
+// leaves out, or adds beside a twin. Their names are in base64. The report of /v1/import/check
+// covers only the batch that was checked. The report of /v1/import covers all batches so far.
 
 // These are the names that the HTTP API uses for the modes, actions and outcomes of package
 // importer, indexed by their values.
@@ -67,6 +67,10 @@ var importParameters = []openapi.Parameter{
 	{Name: "since", In: "query", Schema: openapi.SchemaRef("Count"),
 		Description: "The op of an earlier reply. The batch has no effect if an import of the same " +
 			"input has finished after it."},
+	{Name: "skip_duplicates", In: "query", Schema: booleanSchema,
+		Description: "Let a merge leave out a unique job that its stack has or has finished. " +
+			"Otherwise such a job fails the first batch, and a later batch adds it. It needs cluster " +
+			"version 17."},
 }
 
 func addImport(a *web.API) {
@@ -94,6 +98,9 @@ func serveImport(x *web.Exchange, o *execution.Operation) {
 	}
 	changed, _ := json.Marshal(slices.DeleteFunc(r.Changed[:], func(n uint64) bool { return n == 0 }))
 	body = fmt.Appendf(body, `"changed":%s,`, changed)
+	if r.History.NoneBefore {
+		body = append(body, `"no_earlier_jobs":true,`...)
+	}
 	if len(reply.Values) > 1 && len(reply.Values[1]) > 0 {
 		body = appendForecast(body, reply.Values[1])
 	}
@@ -131,10 +138,11 @@ func readImportBatch(x *web.Exchange, o *execution.Operation) (b importer.Batch,
 	} else if !x.BeginWrite() {
 		return b, false
 	}
-	p, _ := read("id", "prefix", "mode", "action", "from", "since")
+	p, _ := read("id", "prefix", "mode", "action", "from", "since", "skip_duplicates")
 	b.Mode = importer.Mode(readChoice(&p, "mode", importModes))
 	b.Action = importer.Action(readChoice(&p, "action", importActions))
 	b.From, b.Since = p.Number("from", 0, 0, 1<<53), p.Number("since", 0, 0, math.MaxUint64)
+	b.SkipsDuplicates = p.Bool("skip_duplicates", false)
 	// All names in the input begin with this prefix, and the caller's token must allow it. The prefix
 	// is hashed into the import's ID, so only a token that may write all those names can read or
 	// change the import's progress.
@@ -178,8 +186,10 @@ func describeImport(d *openapi.Document) {
 	result.Properties.Set("differing", numbers)
 	result.Properties.Set("report", openapi.Schema{Type: "object", Description: "The consumer " +
 		"groups that get entries below their position, the stacks whose pause or limit changes, " +
-		"and the unique jobs that a merge leaves out."})
+		"and the unique jobs whose names a merge finds taken."})
 	result.Properties.Set("finished", booleanSchema)
+	result.Properties.Set("no_earlier_jobs", openapi.Schema{Type: "boolean",
+		Description: "No finished import of this input has added jobs."})
 	result.Properties.Set("mode", openapi.Schema{Enum: importModes})
 	result.Properties.Set("token_prefix", openapi.Schema{Type: "string", Description: "In base64."})
 	for _, o := range importer.Operations.All {

@@ -70,12 +70,26 @@ type Batch struct {
 	// no effect.
 	Since uint64
 	Parts []byte // the encoded parts; see readPart
+	// SkipsDuplicates lets a merge leave out the duplicate of a unique job. A client that does not
+	// set it reports such a job as added, even after a later failure, and its user might delete the
+	// only copy. So its batch is refused while nothing is imported, and adds the job after that.
+	SkipsDuplicates bool
 }
+
+// skipsDuplicatesBit encodes Batch.SkipsDuplicates in the byte of the mode. Release 0.15 refuses
+// that byte as an unknown mode, just as Validate does below Rules.MergeSkipsDuplicates.
+const skipsDuplicatesBit = 0x80
 
 // Record encodes or decodes the batch.
 func (b *Batch) Record(r *codec.Record) {
 	r.String(&b.ID)
-	r.Byte((*byte)(&b.Mode))
+	mode := byte(b.Mode)
+	if b.SkipsDuplicates {
+		mode |= skipsDuplicatesBit
+	}
+	r.Byte(&mode)
+	b.Mode = Mode(mode &^ skipsDuplicatesBit)
+	b.SkipsDuplicates = mode&skipsDuplicatesBit != 0
 	r.Byte((*byte)(&b.Action))
 	r.Uvarint(&b.From)
 	r.Uvarint(&b.Since)
@@ -133,8 +147,8 @@ type Progress struct {
 	// stored because the next part may continue that object.
 	last    Outcome
 	expires uint64
-	// stackOp is ownJobs.stackOp for that object if it is a stack of a merge, and otherwise 0. Only
-	// storedProgress encodes it.
+	// stackOp is keyspace.OwnJobs.StackOp for that object if it is a stack of a merge, and otherwise
+	// 0. Only storedProgress encodes it.
 	stackOp uint64
 }
 
@@ -161,6 +175,7 @@ type Result struct {
 	// Changed identifies the batch's first parts whose outcome would be Replaced or Merged. It holds
 	// their numbers within the batch, counted from 1, and is padded with zeros. Only Check sets it.
 	Changed [10]uint64
+	History jobHistory
 
 	report Report // encoded separately, as the third of Reply.Values
 }
@@ -175,6 +190,7 @@ func (t *Result) Record(r *codec.Record) {
 	for i := range t.Changed {
 		r.Uvarint(&t.Changed[i])
 	}
+	t.History.Record(r)
 }
 
 func (t *Result) reply(f *Forecast, withReport bool) execution.Reply {

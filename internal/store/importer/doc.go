@@ -107,9 +107,14 @@
 //
 // Cluster version 17 adds these encodings:
 //
-//   - the report: a codec.Record.Optional has three lists, each followed by the count of its other
-//     rows: the stacks that a merge has paused, the stacks that it has limited, and the unique jobs
-//     that it has left out, each with its stack and its name (bytes each).
+//   - the mode: the bit 0x80 lets a merge leave out the duplicates of unique jobs.
+//   - the report: a codec.Record.Optional has four lists, each followed by the count of its other
+//     rows: the stacks that a merge has paused, the stacks that it has limited, the unique jobs
+//     that it has left out, and those that it has added beside a twin. A job has its stack and its
+//     name (bytes each).
 //   - the stored progress: if the last part was a stack's part of a merge, the progress ends with
 //     the op of the batch that had the stack's first part (v).
+//   - the history: if no finished import of the input has added jobs, the stored progress begins,
+//     and the result ends, with a codec.Record.Extension. It has true, and whether the unfinished
+//     import has added jobs (bool each). A finished import then leaves a progress of 0 parts.
 package importer

@@ -86,7 +86,7 @@ func (b *Batch) estimate(x *execution.Execution, version uint64) (added, freed u
 		case outcome == Merged && p.of.IsDict():
 			p.dropExisting(x.Dict(p.of, o.Name))
 		case outcome == Merged:
-			p.dropDuplicates(x, noOwnJobs, &Report{})
+			p.dropDuplicates(x, keyspace.NoOwnJobs, &Report{})
 		}
 		scratch.Select(int(p.database))
 		if o = scratch.Find(o.Name); o.Type == 0 || o.Type == p.of && !p.isString() {

@@ -11,7 +11,7 @@ import (
 // reportRowBytes.
 const maxGroupRowsBytes, maxStackRowsBytes, reportRowBytes = 2048, 1024, 12
 
-// maxJobRows and maxJobRowsBytes bound Report.Duplicates.
+// maxJobRows and maxJobRowsBytes bound Report.Duplicates, and Report.Twins.
 const maxJobRows, maxJobRowsBytes = 10, 2048
 
 // Report lists the effects of an import on workers that an operator might not expect. The report of
@@ -44,6 +44,10 @@ type Report struct {
 	// Duplicates lists the unique jobs that a merge leaves out.
 	Duplicates      []JobRow `json:"duplicates,omitempty"`
 	OtherDuplicates uint64   `json:"other_duplicates,omitempty"`
+	// Twins lists the unique jobs that a merge adds although a dead, removed or running job has
+	// their name.
+	Twins      []JobRow `json:"twins,omitempty"`
+	OtherTwins uint64   `json:"other_twins,omitempty"`
 
 	visits int // the visits to consumer groups in this batch; see maxGroupVisits
 }
@@ -66,6 +70,8 @@ func (t *Report) Record(r *codec.Record) {
 		r.Uvarint(&t.OtherLimited)
 		codec.List(r, &t.Duplicates)
 		r.Uvarint(&t.OtherDuplicates)
+		codec.List(r, &t.Twins)
+		r.Uvarint(&t.OtherTwins)
 	})
 }
 
@@ -73,7 +79,9 @@ func (t *Report) isSet() bool {
 	return len(t.Groups)+len(t.Unpaused)+len(t.Unlimited) > 0 || t.Incomplete || t.hasMergeRows()
 }
 
-func (t *Report) hasMergeRows() bool { return len(t.Paused)+len(t.Limited)+len(t.Duplicates) > 0 }
+func (t *Report) hasMergeRows() bool {
+	return len(t.Paused)+len(t.Limited)+len(t.Duplicates)+len(t.Twins) > 0
+}
 
 // JobRow identifies a unique job in database 0.
 type JobRow struct {
@@ -87,18 +95,17 @@ func (j *JobRow) Record(r *codec.Record) {
 	r.Bytes(&j.Unique)
 }
 
-// addDuplicate adds a job of p's stack to Duplicates, or counts it in OtherDuplicates if the list
-// is full.
-func (t *Report) addDuplicate(p *part, unique string) {
+// addJobRow adds a job of p's stack to a list, or counts it in others if the list is full.
+func addJobRow(list *[]JobRow, others *uint64, p *part, unique string) {
 	size := reportRowBytes + len(p.name) + len(unique)
-	for _, job := range t.Duplicates {
+	for _, job := range *list {
 		size += reportRowBytes + len(job.Stack) + len(job.Unique)
 	}
-	if len(t.Duplicates) == maxJobRows || size > maxJobRowsBytes {
-		t.OtherDuplicates++
+	if len(*list) == maxJobRows || size > maxJobRowsBytes {
+		*others++
 		return
 	}
-	t.Duplicates = append(t.Duplicates, JobRow{p.name, []byte(unique)})
+	*list = append(*list, JobRow{p.name, []byte(unique)})
 }
 
 // ObjectName identifies an object.
@@ -209,11 +216,12 @@ func addStackRow(list *[]ObjectName, others *uint64, p *part) {
 }
 
 // storedProgress encodes the parts of a Result that are stored in keyspace.ImportRecord.Progress:
-// the Progress and the Report.
+// the History, the Progress and the Report.
 type storedProgress struct{ *Result }
 
 // Record encodes or decodes the progress, and the report unless that is empty.
 func (s storedProgress) Record(r *codec.Record) {
+	s.History.Record(r)
 	s.Progress.Record(r)
 	r.Optional(s.report.isSet, func() { s.report.Record(r) })
 	r.Tail(&s.stackOp)

@@ -18,14 +18,14 @@ const importsTag Type = 22
 
 // ImportRecord is the state of the imports of one input.
 type ImportRecord struct {
-	Progress   string // encoded by package importer; "" unless an import is unfinished
+	Progress   string // encoded by package importer; usually "" once an import has finished
 	ChangedAt  uint64 // the op of the record's last change
 	FinishedAt uint64 // the op at which an import last finished, or 0
 }
 
 // age returns the record's sort key for eviction: finished imports come first, oldest change first.
 func (r *ImportRecord) age() uint64 {
-	if r.Progress == "" {
+	if r.Progress == "" || r.FinishedAt == r.ChangedAt {
 		return r.ChangedAt
 	}
 	return r.ChangedAt | 1<<63
