@@ -203,6 +203,11 @@ func (w *world) askToLeave() {
 
 func (t *leavingTrial) requestDismissal() {
 	q := api.AdminRequest{Op: t.op, Node: uint64(t.leaver.id)}
+	// A running replacement is only replaced by a request that names its incarnation.
+	if t.reply != nil && t.reply.Code == api.CodeMemberExists {
+		holder, _ := t.leaver.world.check.latest().Roster.Holder(q.Node)
+		q.Incarnation = holder.Incarnation
+	}
 	t.reply = t.leaver.asked(q, uint64(leaveWithin/ms))
 }
 
@@ -221,7 +226,8 @@ func (w *world) awaitLeaving(took int64) {
 	}
 	// A removal or replacement is refused while too few voters respond, so repeat the request once the
 	// handicap has ended.
-	if t.op != "" && t.isCured && t.reply.Code == api.CodeUnsafeChange {
+	if t.op != "" && t.isCured &&
+		(t.reply.Code == api.CodeUnsafeChange || t.reply.Code == api.CodeMemberExists) {
 		t.requestDismissal()
 	}
 	if took > handicapTime+leaveWithin {
