@@ -57,6 +57,7 @@ type policy struct {
 	takesItems bool // the request gives items to the client, by a pop or a move
 
 	unsafeToResend bool // the request has a plain write that is not idempotent; see resend.go
+	mayLoseItems   bool // the request may remove items that the node cannot put back
 }
 
 // errHangUp means that the client gets no reply: writeError closes the connection instead.
@@ -75,6 +76,7 @@ func (c *conn) defaultPolicy() policy {
 func (c *conn) policyOf(r *commandGroup) policy {
 	p := c.defaultPolicy()
 	if p.blocks = r.wait > 0; r.atomic {
+		p.mayLoseItems = r.hasWrite()
 		return p
 	}
 	first, end := r.stepRange()
@@ -83,6 +85,7 @@ func (c *conn) policyOf(r *commandGroup) policy {
 		p.putsBack = p.putsBack || pops && r.key == ""
 		p.takesItems = p.takesItems || pops || s.operation.Waits && !s.operation.Read
 		p.unsafeToResend = p.unsafeToResend || s.unsafeToResend
+		p.mayLoseItems = p.mayLoseItems || redis.MayLoseItems(s.operation)
 	}
 	// After a close, a client resends its whole pipeline. So look for other writes in the whole batch,
 	// and not only in this request.

@@ -28,6 +28,10 @@ import (
 //
 // go-redis and redis-py resend a whole pipeline. So once such a write may have been applied, the
 // first rule also covers the rest of its pipeline, apart from blocking commands.
+//
+// A script, a transaction, a move or GETDEL may remove an item that only its reply contains, and the
+// callers of a shared connection end up in one request. So such a request gets no early UNKNOWN,
+// even if it has a write like INCR. It gets UNKNOWN at 20 s.
 
 // clientTimeouts lists the default timeouts of the clients that resend, in ascending order. Older
 // releases of go-redis, asynq and Redisson have 3 s. Current go-redis and redis-py have 5 s.
@@ -60,6 +64,9 @@ func isKombuMessage(value []byte) bool {
 
 // runBeforeResend runs a call by the rules above. The connection has begun the call at began.
 func (c *conn) runBeforeResend(call *gateway.Call, p policy, began time.Time) *gateway.Error {
+	if p.mayLoseItems {
+		return c.runUntilDeparture(call, p, began, 0)
+	}
 	waited := c.stalledFor
 	if c.server.pauses.recent() { // the command may have waited in the kernel
 		waited = max(waited, sockets.InputAge(c.socket.TCPConn))
@@ -109,9 +116,9 @@ func (r *resendRisk) recordDuration(elapsed time.Duration) {
 }
 
 // endPipeline resets the connection's resendRisk before the last replies are sent, unless more
-// commands have arrived during a stall.
+// commands have arrived. A client may send a long pipeline in parts that end between two commands.
 func (c *conn) endPipeline() {
-	if c.stalledFor == 0 || !sockets.HasUnreadInput(c.socket.TCPConn) {
+	if c.resendRisk != (resendRisk{}) && !sockets.HasUnreadInput(c.socket.TCPConn) {
 		c.resendRisk = resendRisk{}
 	}
 }

@@ -22,18 +22,21 @@ const kombuMessage = `{"body": "e30=", "properties": {"delivery_tag": "7"}}`
 func TestResendOnlyUnsafeWritesGetUnknown(t *testing.T) {
 	slow.Long(t)
 	c, s := startStalling(t, repliesEarly)
-	c.connect(0).run("RPUSH jobs a b", ":2")
+	c.connect(0).run("RPUSH jobs a b; RPUSH more a a; SET token t", ":2; :2; +OK")
 	resume := s.stall(t)
 	waiting := map[string]string{
-		"SET k v":                        "+OK",
-		"SET lock me NX PX 60000":        "+OK",
-		"HSET h f v; GET none":           ":1; $nil",
-		"LPOP jobs":                      `"a"`,
-		"LMOVE jobs taken RIGHT LEFT":    `"b"`,
-		"MULTI; INCR m; EXEC":            "+OK; +QUEUED; [:1]",
-		"ONCE key INCR o":                ":1",
-		`EVAL "return 7" 0`:              ":7",
-		"LPUSH c '" + kombuMessage + "'": ":1",
+		"SET k v":                      "+OK",
+		"SET lock me NX PX 60000":      "+OK",
+		"HSET h f v; GET none":         ":1; $nil",
+		"LPOP jobs":                    `"a"`,
+		"LMOVE jobs taken RIGHT LEFT":  `"b"`,
+		"MULTI; INCR m; EXEC":          "+OK; +QUEUED; [:1]",
+		"ONCE key INCR o":              ":1",
+		`EVAL "return 7" 0`:            ":7",
+		"INCR g; GETDEL token":         `:1; "t"`,
+		"RPOPLPUSH more moved; INCR r": `"a"; :1`,
+		`EVAL "return redis.call('lpop', 'more')" 0; INCR e`: `"a"; :1`,
+		"LPUSH c '" + kombuMessage + "'":                     ":1",
 	}
 	single, pipeline := c.connect(0), c.connect(0)
 	single.send("INCR n")

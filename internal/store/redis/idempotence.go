@@ -3,6 +3,8 @@ package redis
 import (
 	"bytes"
 	"slices"
+
+	"github.com/drystone-store/drystone/internal/store/execution"
 )
 
 // Clients resend a command that gets no reply, so a connection must know whether a second execution
@@ -13,6 +15,13 @@ import (
 // purpose is to report the previous state, as with SETNX and GETSET. A count in the reply, as with
 // SADD and DEL, does not matter. Pops, moves and scripts are not marked: their reply may be the
 // only copy of a job, so an early error would do more harm than a second execution.
+
+// MayLoseItems reports whether an operation may remove an item or a value that its client cannot
+// find again without the reply. A pop does not, because the node puts its items back.
+func MayLoseItems(o *execution.Operation) bool {
+	kind := execution.KindOf(o)
+	return !o.Read && (o.Scripted || kind == KindMove || kind == KindTakeKey)
+}
 
 // ArgumentCheck tests a command's name and arguments. Their number has been checked, but their
 // content has not.
