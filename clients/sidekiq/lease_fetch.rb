@@ -844,7 +844,7 @@ class LeaseFetch
       return false if run(LOCK, [set, lock], text, @score, SecureRandom.hex, CLAIM_SECONDS).zero?
 
       begin
-        remove unless parse # An invalid entry would otherwise stop every "Retry All".
+        remove unless valid? # An invalid entry would otherwise stop every "Retry All".
         Hiding.hide(self, &)
         remove
       ensure
@@ -854,6 +854,15 @@ class LeaseFetch
     end
 
     private
+
+    # Reports whether the entry is a job at all. Unlike parse, it accepts a job that no push can
+    # accept, because an operator can still repair such a job.
+    def valid?
+      Sidekiq::Client.new.validate(Sidekiq.load_json(text))
+      true
+    rescue JSON::ParserError, ArgumentError, EncodingError
+      false
+    end
 
     def digest = Digest::SHA1.hexdigest(text)
     def lock = "#{set}:moving:#{digest}"

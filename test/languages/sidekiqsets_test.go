@@ -328,6 +328,23 @@ func TestSidekiqTransfersPastFailure(t *testing.T) {
 	a.startWorker("null").awaitLog("refused: 1 dead, 4 enqueued\n")
 }
 
+// A job that no push can accept stays in the dead set, where an operator can repair it.
+func TestSidekiqTransfersKeepUnpushableJobs(t *testing.T) {
+	a := startPlainSidekiqApp(t)
+	for _, field := range []string{
+		`"queue":""`, `"queue":"` + strings.Repeat("q", 600) + `"`, `"note":"caf` + "\xe9" + `"`,
+	} {
+		a.runRedis("ZADD", "dead", dueScore, `{"class":"Job","args":[],"retry":true,`+field+`}`)
+	}
+	a.setGem(`
+		require "sidekiq/api"
+		Sidekiq::DeadSet.new.each { _1.retry rescue print "refused, " }
+		Sidekiq::DeadSet.new.retry_all rescue print "refused: "
+		puts "#{Sidekiq::DeadSet.new.size} dead"
+		exit`)
+	a.startWorker("null").awaitLog("refused, refused, refused, refused: 3 dead\n")
+}
+
 // A middleware that drops duplicates must not find the job that is being retried or enqueued.
 func TestSidekiqTransfersDuplicates(t *testing.T) {
 	a := startPlainSidekiqApp(t)
