@@ -1,7 +1,14 @@
 """The data of a job stays text in the log."""
 
+import copy
+import logging
+import logging.handlers
+import pickle
+import queue
 import sys
 import unittest
+from typing import Any
+from unittest import mock
 
 from scripted import TestCase, problem, throw
 
@@ -15,7 +22,23 @@ def caused_by(cause: Exception) -> Exception:
     return error
 
 
+class RedactingFormatter(logging.Formatter):
+    def formatException(self, exc_info: Any) -> str:
+        return super().formatException(exc_info).replace("hunter\t2", "***")
+
+
+class CustomRecord(logging.LogRecord):
+    pass
+
+
 class LogTest(TestCase):
+    def unformatted_record(self, error: BaseException) -> logging.LogRecord:
+        records: list[logging.LogRecord] = []
+        with mock.patch.object(logging.getLogger("drystone"), "callHandlers", records.append):
+            self.drain(lambda value, job: throw(error), 1)
+        [record] = records
+        return record
+
     def log_failure(self, error: BaseException) -> str:
         self.records.clear()
         self.drain(lambda value, job: throw(error), 1)
@@ -52,6 +75,24 @@ class LogTest(TestCase):
         with self.assertLogs("drystone") as logs:
             self.drain(lambda value, job: throw(error), 1)
         self.assertIs(logs.records[0].exc_info[1], error)
+
+    def test_formatter_redacts_before_the_escaping(self) -> None:
+        for text in FORGERY, CONTROLS:
+            record = self.unformatted_record(caused_by(OSError(text + " password=hunter\t2")))
+            for version in copy.copy(record), record:
+                output = RedactingFormatter().format(version)
+                self.assertIn("password=***", output)
+                self.assertNotIn("hunter", output)
+                self.assert_harmless(output)
+
+    def test_record_of_a_custom_class_passes_to_another_process(self) -> None:
+        self.addCleanup(logging.setLogRecordFactory, logging.getLogRecordFactory())
+        logging.setLogRecordFactory(CustomRecord)
+        record = self.unformatted_record(ValueError(CONTROLS))
+        prepared = logging.handlers.QueueHandler(queue.Queue()).prepare(record)
+        received = pickle.loads(pickle.dumps(prepared))
+        self.assertIsInstance(received, CustomRecord)
+        self.assert_harmless(logging.Formatter().format(received))
 
     def test_message_is_escaped(self) -> None:
         self.node.script("push", problem(503, FORGERY + CONTROLS + "%s"))

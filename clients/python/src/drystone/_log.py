@@ -1,8 +1,10 @@
 """The package's logger. An error may quote a job's data, which must stay text in a terminal."""
 
 import contextlib
+import functools
 import logging
 import traceback
+from typing import Any
 
 
 def escape_record(record: logging.LogRecord) -> bool:
@@ -16,21 +18,42 @@ def escape_record(record: logging.LogRecord) -> bool:
         if not message.isprintable():
             record.msg = escape(message)
             record.args = ()
-        if record.exc_info and record.exc_info[1] is not None:
-            record.exc_text = escape_traceback(record.exc_info[1])
+        error = record.exc_info[1] if record.exc_info else None
+        if error is not None and not has_harmless_traceback(error):
+            base: Any = type(record)
+            record.__class__ = escaping_subclass(base)
     return True
 
 
-def escape_traceback(error: BaseException) -> str | None:
-    """Return the traceback as harmless text, or None if it already is.
+@functools.cache
+def escaping_subclass(base: Any) -> Any:
+    """Return a subclass of a record's class that escapes the traceback that a formatter stores.
 
-    The further lines are indented, so that a message of several lines cannot forge a log record.
+    Formatter.format stores the result of formatException in exc_text, and then prints exc_text.
+    Setting exc_text in advance would bypass formatException, in which a program may redact secrets.
     """
+
+    class EscapingRecord(base):  # type: ignore[misc]
+        def __setattr__(self, name: str, value: object) -> None:
+            if name == "exc_text" and isinstance(value, str):
+                # The indentation keeps a message of several lines from forging a log record.
+                value = "\n    ".join(map(escape, value.split("\n")))
+            super().__setattr__(name, value)
+
+        def __reduce__(self) -> tuple[object, ...]:  # pickle cannot find a local class by its name.
+            return new_escaping_record, (base,), vars(self)
+
+    return EscapingRecord
+
+
+def new_escaping_record(base: Any) -> object:
+    return object.__new__(escaping_subclass(base))
+
+
+def has_harmless_traceback(error: BaseException) -> bool:
     summary = traceback.TracebackException.from_exception(error)
     lines = "".join(summary.format()).removesuffix("\n").split("\n")
-    if all(map(str.isprintable, lines)) and not has_line_break(summary):
-        return None
-    return "\n    ".join(map(escape, lines))
+    return all(map(str.isprintable, lines)) and not has_line_break(summary)
 
 
 def has_line_break(summary: traceback.TracebackException | None) -> bool:
