@@ -89,15 +89,53 @@ class TimeoutTest(LoopTestCase):
         )
         self.results_at_end.append(self.node.results())
 
-    def assert_keeps_lease(self, handler: Handler, **options: Any) -> None:
+    def assert_keeps_lease(
+        self, handler: Handler, want: object = TIMED_OUT, **options: Any
+    ) -> None:
         self.node.script("reserve", self.node.job(1, ordered=True))
-        results = self.drain(handler, timeout=TIMEOUT, lease=timedelta(seconds=1), **options)
-        self.assertEqual(results, [TIMED_OUT])
+        options.setdefault("timeout", TIMEOUT)
+        results = self.drain(handler, lease=timedelta(seconds=1), **options)
+        self.assertEqual(results, [want])
         self.assertEqual(self.results_at_end, [[]])
         self.assertNotIn("run_in_executor", vars(self.loop))
 
-    def test_function_in_a_thread(self) -> None:
-        self.pool.submit(self.assert_keeps_lease, lambda value, job: self.slow_call()).result()
+    def test_late_success_is_acknowledged(self) -> None:
+        self.pool.submit(self.assert_keeps_lease, lambda *_: self.slow_call(), ack()).result()
+
+    def test_late_failure_in_a_thread(self) -> None:
+        def handle(value: object, job: drystone.Job) -> None:
+            self.slow_call()
+            job.check_lease()
+
+        self.pool.submit(self.assert_keeps_lease, handle).result()
+
+    def test_timeout_that_a_wrap_hides(self) -> None:
+        client = drystone.Client(
+            self.node.address, wrap=lambda job: contextlib.suppress(BaseException)
+        )
+        self.queue = drystone.Queue(client, "mails")
+        self.assert_keeps_lease(lambda value, job: asyncio.to_thread(self.slow_call))
+
+    async def fail_beside_a_call(self, value: object, job: drystone.Job) -> None:
+        began = threading.Event()
+
+        def call() -> None:
+            began.set()
+            self.slow_call()
+
+        async def fail() -> None:
+            self.assertTrue(began.wait(WAIT_SECONDS))
+            raise OSError()
+
+        await asyncio.gather(asyncio.to_thread(call), fail())
+
+    def test_failure_without_a_timeout(self) -> None:
+        self.assert_keeps_lease(self.fail_beside_a_call, nack(error="OSError"), timeout=None)
+        self.assertIn("so its group waits: 'OSError'", self.log())
+
+    def test_failure_before_the_timeout(self) -> None:
+        hour = timedelta(hours=1)
+        self.assert_keeps_lease(self.fail_beside_a_call, nack(error="OSError"), timeout=hour)
 
     def test_function_during_a_stop_and_with_a_chosen_limit(self) -> None:
         stop = threading.Event()
@@ -108,7 +146,7 @@ class TimeoutTest(LoopTestCase):
                 time.sleep(WAIT_SECONDS)
             self.slow_call()
 
-        self.assert_keeps_lease(handle, stop=stop, max_deliveries=1)
+        self.assert_keeps_lease(handle, ack(), stop=stop, max_deliveries=1)
 
     def test_future(self) -> None:
         self.assert_keeps_lease(lambda value, job: self.pool.submit(self.slow_call))

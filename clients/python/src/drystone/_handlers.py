@@ -164,24 +164,29 @@ class Runner:
         if tasks:
             log.error("these tasks ignore their cancellation, and will go on: %r", tasks)
 
+    def has_remaining_work(self) -> bool:
+        """Report whether offloads or cancelled tasks go on. It is False unless they are tracked."""
+        if self.offloads is None:
+            return False
+        has_tasks = not all(task.done() for task in self.cancelled)
+        return bool(self.offloads.pending) or (has_tasks and self.find_idle_loop() is not None)
+
     def await_remaining_work(self) -> None:
         """Wait for the cancelled tasks and the offloads, if those are tracked.
 
         The loop runs meanwhile, because a thread may wait for a coroutine.
         """
-        if self.offloads is None:
-            return
-        loop = self.loop or find_thread_loop()
-        while True:
-            if loop is None or loop.is_closed() or loop.is_running():
-                if not self.offloads.pending:
-                    return
-                time.sleep(POLL_SECONDS)
-            elif self.offloads.pending or not all(task.done() for task in self.cancelled):
+        while self.has_remaining_work():
+            if loop := self.find_idle_loop():
                 with contextlib.suppress(SystemExit, RuntimeError):  # A task may stop the loop.
                     self.complete(loop, asyncio.sleep(POLL_SECONDS))
             else:
-                return
+                time.sleep(POLL_SECONDS)
+
+    def find_idle_loop(self) -> asyncio.AbstractEventLoop | None:
+        """Return the job's loop, if this thread can run it."""
+        loop = self.loop or find_thread_loop()
+        return None if loop is None or loop.is_closed() or loop.is_running() else loop
 
 
 async def exhaust(steps: AsyncGenerator[object, None]) -> None:
