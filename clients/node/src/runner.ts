@@ -157,7 +157,10 @@ export class Runner {
     try {
       const { wrap } = this.#shared;
       const call = (): unknown => this.#process(delivery, job);
-      await (wrap ? runWrapped(wrap, job, call) : call());
+      const report = (error: Error): void => {
+        this.#report(error, job);
+      };
+      await (wrap ? runWrapped(wrap, job, call, report) : call());
     } catch (thrown) {
       failure = { thrown };
     }
@@ -256,7 +259,12 @@ function readVerdict(thrown: unknown, neverSkips: boolean): { isDead: boolean; d
  * run goes on. None of these may commit half a run, or two runs. An ordered group also waits for a
  * run that goes on, as after a wrapper's own timeout.
  */
-async function runWrapped(wrap: Wrap, job: Job, call: () => unknown): Promise<void> {
+async function runWrapped(
+  wrap: Wrap,
+  job: Job,
+  call: () => unknown,
+  report: (error: Error) => void,
+): Promise<void> {
   let beforeRuns: { staged: Job["staged"] } | undefined;
   let openRuns = 0;
   let lastRun: Promise<unknown> | undefined;
@@ -285,9 +293,16 @@ async function runWrapped(wrap: Wrap, job: Job, call: () => unknown): Promise<vo
     if (openRuns > 0) {
       throw new Error("wrap has ended before the handler: await its function run");
     }
-  } finally {
+  } catch (thrown) {
+    if (job.ordered && openRuns > 0) {
+      const message =
+        `${job.toString()} failed in its wrap, but its handler has not stopped; its ordered ` +
+        `group waits until it has ended: ${cutText(describeThrown(thrown), maxErrorBytes)}`;
+      report(new Error(message, { cause: thrown }));
+    }
     while (job.ordered && openRuns > 0) {
       await lastRun;
     }
+    throw thrown;
   }
 }

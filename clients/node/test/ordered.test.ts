@@ -124,6 +124,16 @@ suite("an ordered group", concurrently, () => {
     await drain(handler, { concurrency: 2, timeoutMs: 20, maxDeliveries: 1 });
     assert.deepEqual(events, ["began 1", "ended 1", "began 2"]);
   });
+
+  test("reports the error of a wrap while its handler hangs", async (t) => {
+    const cause = new Error("too slow");
+    const wrap: Wrap = (_, run) => Promise.race([run(), Promise.reject(cause)]);
+    const { queue, drain, errors } = await setUp(t, node, { wrap });
+    await queue.enqueue(1, ordered);
+    await drain(() => until("the worker reports", () => errors.length > 0), { maxDeliveries: 1 });
+    assert.match(errors[0]?.message ?? "", /group waits.*too slow/);
+    assert.equal(errors[0]?.cause, cause);
+  });
 });
 
 // This test blocks the event loop, so it runs alone, and without the proxy, which needs that loop.
