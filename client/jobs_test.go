@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -119,12 +120,29 @@ func TestJobsThatDoNotDecodeKeepTheirOrderWithoutALimit(t *testing.T) {
 	}
 }
 
+// amount is a job whose decoder gives up the value "obsolete".
+type amount int
+
+func (a *amount) UnmarshalJSON(data []byte) error {
+	if string(data) == `"obsolete"` {
+		return client.GiveUp(nil)
+	}
+	return json.Unmarshal(data, (*int)(a))
+}
+
 func TestOrderedJobsAreGivenUpOnlyByChoice(t *testing.T) {
-	type function func(q *client.Jobs[int], job *client.Job) error
-	fails := func(*client.Jobs[int], *client.Job) error { return errors.New("no bank") }
-	givesUp := func(*client.Jobs[int], *client.Job) error { return client.GiveUp(nil) }
-	hasInvalidFollowUp := func(q *client.Jobs[int], job *client.Job) error {
-		return q.EnqueueOnAck(job, 3, client.EnqueueOptions{Keep: time.Hour})
+	type function func(c *client.Client, job *client.Job) error
+	fails := func(*client.Client, *client.Job) error { return errors.New("no bank") }
+	givesUp := func(*client.Client, *client.Job) error { return client.GiveUp(nil) }
+	hasInvalidFollowUp := func(c *client.Client, job *client.Job) error {
+		o := client.EnqueueOptions{Keep: time.Hour}
+		return client.NewJobs[int](c, "ledger").EnqueueOnAck(job, 3, o)
+	}
+	hasRefusedFollowUp := func(c *client.Client, job *client.Job) error {
+		if _, err := c.Put(t.Context(), "key", []byte("no stack"), client.PutOptions{}); err != nil {
+			t.Error(err)
+		}
+		return client.NewJobs[int](c, "key").EnqueueOnAck(job, 3, client.EnqueueOptions{})
 	}
 	const never = client.DefaultMaxDeliveries + 5
 	for name, test := range map[string]struct {
@@ -143,6 +161,10 @@ func TestOrderedJobsAreGivenUpOnlyByChoice(t *testing.T) {
 		"follow-up":              {1, hasInvalidFollowUp, 1, 0, never},
 		"follow-up, no limit":    {1, hasInvalidFollowUp, 1, -1, never},
 		"follow-up, but a limit": {1, hasInvalidFollowUp, 1, 3, 1},
+		"refusal":                {1, hasRefusedFollowUp, 1, 0, never},
+		"refusal, but a limit":   {1, hasRefusedFollowUp, 1, 3, 1},
+		"refusal, no order":      {1, hasRefusedFollowUp, 2, 0, 1},
+		"GiveUp of the decoder":  {"obsolete", nil, 1, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := clientWithMails(t)
@@ -161,8 +183,8 @@ func TestOrderedJobsAreGivenUpOnlyByChoice(t *testing.T) {
 					close(drained)
 				}
 			}
-			q := client.NewJobs[int](c, "ledger")
-			do := func(_ context.Context, _ int, job *client.Job) error { return test.do(q, job) }
+			q := client.NewJobs[amount](c, "ledger")
+			do := func(_ context.Context, _ amount, job *client.Job) error { return test.do(c, job) }
 			if err := q.Work(t.Context(), do, o); err != nil {
 				t.Fatal(err)
 			}
