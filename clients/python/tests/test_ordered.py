@@ -109,6 +109,21 @@ class TimeoutTest(LoopTestCase):
 
         self.pool.submit(self.assert_keeps_lease, handle).result()
 
+    def test_swallowed_check_is_no_success(self) -> None:
+        def handle(value: object, job: drystone.Job) -> None:
+            self.slow_call()
+            with contextlib.suppress(drystone.LeaseLostError):
+                job.check_lease()
+
+        self.pool.submit(self.assert_keeps_lease, handle).result()
+
+    def test_swallowed_cancellation_is_no_success(self) -> None:
+        async def handle(value: object, job: drystone.Job) -> None:
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.to_thread(self.slow_call)
+
+        self.assert_keeps_lease(handle)
+
     def test_timeout_that_a_wrap_hides(self) -> None:
         client = drystone.Client(
             self.node.address, wrap=lambda job: contextlib.suppress(BaseException)
@@ -146,7 +161,7 @@ class TimeoutTest(LoopTestCase):
                 time.sleep(WAIT_SECONDS)
             self.slow_call()
 
-        self.assert_keeps_lease(handle, ack(), stop=stop, max_deliveries=1)
+        self.assert_keeps_lease(handle, stop=stop, max_deliveries=1)
 
     def test_future(self) -> None:
         self.assert_keeps_lease(lambda value, job: self.pool.submit(self.slow_call))

@@ -33,6 +33,7 @@ class Runner:
     def __init__(self, loops: EventLoops, tracks_offloads: bool) -> None:
         self.loops = loops
         self.offloads = Offloads(lambda: owner.get() is self.identity) if tracks_offloads else None
+        self.is_cancelled = False  # The timeout has cancelled the handler's coroutine.
         self.cancelled: set[asyncio.Task[Any]] = set()  # the tasks that the failed job has left
         self.loop: asyncio.AbstractEventLoop | None = None  # None until the job has used one
         self.earlier: set[asyncio.Task[Any]] = set()  # the tasks that are not this job's
@@ -135,7 +136,7 @@ class Runner:
         is_cancelled = threading.Event()
 
         def cancel_in_loop(task: asyncio.Future[Any]) -> None:
-            task.cancel()
+            self.is_cancelled = task.cancel()
             is_cancelled.set()
 
         with contextlib.suppress(RuntimeError):  # The handler has closed the loop.

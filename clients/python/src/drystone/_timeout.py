@@ -71,6 +71,7 @@ class Watchdog:
         self.may_raise = False  # The job's thread is within the handler.
         self.reason = ""  # why the job has failed, once its time is over
         self.has_failed_job = False  # The watchdog has sent the nack.
+        self.has_raised = False  # JobTimeout has reached the handler.
 
     @contextlib.contextmanager
     def watching(self, thread: WatchdogThread) -> Iterator[None]:
@@ -91,6 +92,10 @@ class Watchdog:
                     self.finished.set()
                     with self.acting:
                         pass
+
+    def has_interrupted(self) -> bool:
+        """Report whether the timeout has reached the handler, which may have swallowed it."""
+        return self.has_raised or self.runner.is_cancelled or self.lease.job._has_failed_check
 
     def remaining(self) -> float:
         return max(0.0, self.deadline - time.monotonic())
@@ -145,4 +150,5 @@ class Watchdog:
     def raise_timeout(self, number: int, frame: FrameType | None) -> None:
         if self.reason and self.may_raise:
             self.may_raise = False
+            self.has_raised = True
             raise JobTimeout(self.reason)
