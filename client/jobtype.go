@@ -15,7 +15,7 @@ import (
 // checkStoredData refuses a job that has data in a struct without an exported field, at any depth.
 // JSON stores such a struct as {}, unless it is embedded, so most jobs need no search.
 func checkStoredData(job reflect.Value, encoded []byte) error {
-	if !bytes.Contains(encoded, []byte("{}")) && !mayEmbedLostStruct(job) {
+	if !bytes.Contains(encoded, []byte("{}")) && !mayEmbedLostStruct(job.Type()) {
 		return nil
 	}
 	lost := findLostStruct(job)
@@ -51,9 +51,6 @@ func findLostStruct(v reflect.Value) reflect.Type {
 				return lost
 			}
 		}
-		return nil
-	}
-	if !canHoldStruct(v.Type().Elem()) {
 		return nil
 	}
 	for _, element := range v.Seq2() {
@@ -113,28 +110,34 @@ func isPromoted(t reflect.Type, index []int) bool {
 
 var embedsByJobType sync.Map // caches mayEmbedLostStruct
 
-// mayEmbedLostStruct reports whether a job's type contains a struct with opaqueEmbeddings.
-func mayEmbedLostStruct(job reflect.Value) bool {
-	if value := job.Elem(); value.Kind() == reflect.Interface && !value.IsNil() {
-		job = value.Elem()
-	}
-	if cached, ok := embedsByJobType.Load(job.Type()); ok {
+// mayEmbedLostStruct reports whether a job's type contains a struct with opaqueEmbeddings, or an
+// interface, which may hold such a struct.
+func mayEmbedLostStruct(job reflect.Type) bool {
+	if cached, ok := embedsByJobType.Load(job); ok {
 		return cached.(bool)
 	}
-	embeds := slices.ContainsFunc(jsonvalue.EncodedTypes(job.Type()), func(t reflect.Type) bool {
-		return t.Kind() == reflect.Struct && len(opaqueEmbeddings(t)) > 0
+	embeds := slices.ContainsFunc(jsonvalue.EncodedTypes(job), func(t reflect.Type) bool {
+		return t.Kind() == reflect.Interface || t.Kind() == reflect.Struct && len(opaqueEmbeddings(t)) > 0
 	})
-	embedsByJobType.Store(job.Type(), embeds)
+	embedsByJobType.Store(job, embeds)
 	return embeds
 }
 
 // canHoldStruct reports whether a value of type t may be or contain a struct with data.
 func canHoldStruct(t reflect.Type) bool {
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Slice, reflect.Array, reflect.Map:
+		return isComposite(t.Elem())
+	}
+	return isComposite(t) && !isSyncType(t)
+}
+
+func isComposite(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Array, reflect.Map, reflect.Struct:
 		return true
 	}
-	return t.Kind() == reflect.Struct && !isSyncType(t)
+	return false
 }
 
 // isSyncType reports whether t only coordinates goroutines. Its state is not a job's data.

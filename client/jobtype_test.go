@@ -80,6 +80,7 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 	locked := &charge{ID: 1}
 	locked.Lock()
 	refused := []any{
+		struct{ Payload any }{&charge{Hidden: &Hidden{1}}},
 		&charge{Hidden: &Hidden{1}}, []struct{ *charge }{{&charge{Hidden: &Hidden{1}}}},
 		outer{Order: 1, Amount: hidden{1}}, outer{ByTax: map[string]*hidden{"full": {1}}},
 		outer{Any: []any{1, map[string]any{"a": errors.New("a")}}}, struct{ *outer }{&outer{Any: counter}},
@@ -107,6 +108,9 @@ func TestJobTypeThatLosesItsDataIsRefused(t *testing.T) {
 		if _, err := jobs.Encode(value); err != nil {
 			t.Errorf("%#v: %v", value, err)
 		}
+	}
+	if _, err := NewJobs[*charge](nil, "jobs").Encode(&charge{Hidden: &Hidden{1}}); err == nil {
+		t.Error("a type without an interface has lost its embedded struct")
 	}
 	if _, err := NewJobs[encodedAsEmpty](nil, "jobs").Encode(encodedAsEmpty{1}); err != nil {
 		t.Errorf("a marshaler with a pointer receiver: %v", err)
