@@ -95,6 +95,9 @@ func (c *conn) runBeforeResend(call *gateway.Call, p policy, began time.Time) *g
 // holdBack waits until the given time. It returns false as soon as the client has left, or the node
 // ends the connection.
 func (c *conn) holdBack(until time.Time) bool {
+	// The end of a connection arrives only behind the rest of a long pipeline.
+	stop := c.socket.readAhead(func(error) {})
+	defer stop()
 	for !c.socket.hasEnded() && !c.socket.interrupted.Load() {
 		left := time.Until(until)
 		if left <= 0 {
@@ -118,7 +121,10 @@ func (r *resendRisk) recordDuration(elapsed time.Duration) {
 // endPipeline resets the connection's resendRisk before the last replies are sent, unless more
 // commands have arrived. A client may send a long pipeline in parts that end between two commands.
 func (c *conn) endPipeline() {
-	if c.resendRisk != (resendRisk{}) && !sockets.HasUnreadInput(c.socket.TCPConn) {
+	if c.resendRisk == (resendRisk{}) || len(c.socket.ahead) > 0 {
+		return
+	}
+	if !sockets.HasUnreadInput(c.socket.TCPConn) {
 		c.resendRisk = resendRisk{}
 	}
 }

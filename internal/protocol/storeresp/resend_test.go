@@ -2,6 +2,7 @@ package storeresp_test
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -87,17 +88,22 @@ func TestResendWriteOutsideTheLogKeepsWaiting(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, repliesEarly)
 	patient, impatient := c.connect(0), c.connect(0)
+	loader := c.connect(0)
 	patient.run("SET k 1", "+OK") // so the node has found the leader
 	c.cutFirstNode()
 	patient.send("INCR patient")
 	impatient.send("INCR impatient")
+	// The end of this connection waits behind more input than the node's socket holds.
+	c.must(loader.SetWriteDeadline(time.Now().Add(100 * time.Millisecond)))
+	_, _ = io.WriteString(loader, strings.Repeat("INCR loader\r\n", 30_000)) // it may time out
 	time.Sleep(3 * time.Second)
 	impatient.halfClose()
 	impatient.expectClosed()
+	loader.Close()
 	time.Sleep(4 * time.Second)
 	c.http("DELETE /v1/faults", "", "20…")
 	patient.expect("the write that has waited", ":1")
-	patient.run("EXISTS impatient", ":0")
+	patient.run("EXISTS impatient loader", ":0")
 }
 
 // The INCR has waited for over 4.5 s behind the transaction, so a client with a timeout of 5 s
