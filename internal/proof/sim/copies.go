@@ -114,7 +114,10 @@ func (h *server) takeFlags(original *server) {
 	r := &h.world.images.random
 	h.listed = original.listed
 	h.seeds = original.seeds
-	h.knows = original.knows
+	// After the full stop, nobody installs a release below the floor.
+	if !original.isBelowFloor() || !h.world.fullStop.isDone {
+		h.knows = original.knows
+	}
 	h.naming = original.naming
 	if h.naming.name != "" && r.below(2) == 0 {
 		h.naming.name = fmt.Sprintf("m%d", h.index+1)

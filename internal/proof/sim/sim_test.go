@@ -169,6 +169,10 @@ func TestReplaceAtALaggingNode(t *testing.T) { seedsOK(t, Options{Engine: etcdEn
 // starts commits. That admission is rightly not one of a non-voter.
 func TestFlagAfterAdmission(t *testing.T) { seedsOK(t, Options{Engine: etcdEngine}, 426, 1) }
 
+// In this run, a joiner's directory is copied before a full stop, and the copy starts after it. It
+// can join only with this release.
+func TestCopyStartsAfterFullStop(t *testing.T) { seedsOK(t, Options{}, 20270110001151, 1) }
+
 // onStore returns complete options for a run of the store.
 func (o Options) onStore() Options {
 	o.Store = storeload.New
