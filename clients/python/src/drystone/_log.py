@@ -1,5 +1,7 @@
 """The package's logger. An error may quote a job's data, which must stay text in a terminal."""
 
+# mypy: allow-subclassing-any
+
 import contextlib
 import functools
 import logging
@@ -33,7 +35,7 @@ def escaping_subclass(base: Any) -> Any:
     Setting exc_text in advance would bypass formatException, in which a program may redact secrets.
     """
 
-    class EscapingRecord(base):  # type: ignore[misc]
+    class EscapingRecord(base):
         def __setattr__(self, name: str, value: object) -> None:
             if name == "exc_text" and isinstance(value, str):
                 # The indentation keeps a message of several lines from forging a log record.
